@@ -60,6 +60,8 @@ spec:
             - --key-file=/etc/raftkv/key.pem
             - --client-cert-auth
             - --trusted-ca-file=/etc/raftkv/ca.pem
+            # A new cluster begins with authentication on, and with the user root. An existing one stays as it is.
+            - --initial-auth
             - --listen-peer=[::]:7501
             - --advertise-peer=$(POD).$(DOMAIN):7501
             - --peer-cert-file=/etc/raftkv/cert.pem

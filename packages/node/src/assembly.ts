@@ -30,6 +30,7 @@ import { forAnybody, nodeStatus } from "./service/status.js";
 import { ClusterSpace } from "./service/writes/cluster-space.js";
 import { earlier } from "./settings/certificate-end.js";
 import type { CertificateEnd } from "./settings/certificate-end.js";
+import { parseHostPort } from "./settings/host-port.js";
 import { segmentBytes } from "./settings/limits.js";
 import type { HolderFigures } from "./metrics/holder-metrics.js";
 import type { NearLimit } from "./service/holders/limit-findings.js";
@@ -80,6 +81,7 @@ export function assemble(
     onIdentity: () => transport.greetAgain(),
     whyNotReplaced: (...asked) => serving()?.group.members.whyNotReplaced(...asked) ?? null,
     onRemoved,
+    onFailed,
   });
   const backup: NodeBackup = new NodeBackup({
     options,
@@ -233,6 +235,10 @@ export function assemble(
     options,
     logger,
     clusterId: () => formation.record.clusterId ?? "",
+    memberHosts: () =>
+      parts.isEmbedded === true
+        ? formation.members.flatMap(({ peer }) => parseHostPort(peer)?.host ?? [])
+        : [],
     users: () => serving()?.data?.replica.users ?? null,
     serving: servingNow,
     whyNot,

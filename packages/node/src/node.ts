@@ -165,7 +165,7 @@ export class Node implements RunningNode {
   }
 
   #updateClusterFile(hasLeader: boolean): void {
-    this.#clusterFile.keep(this.#formation.record, hasLeader, this.#serving?.store?.revision ?? 0);
+    this.#clusterFile.keep(this.#formation.record, hasLeader);
   }
 
   /** Stops this node after its removal from the cluster. It must never serve or campaign again (R25). */

@@ -14,6 +14,7 @@ import { throughOf, warningsOf } from "../connect/node-warnings.js";
 import { requireOneProcess } from "../connect/one-process.js";
 import { sayJson, sayTable } from "../output/output.js";
 import { findLogin } from "../connect/login.js";
+import { markSetupFounded } from "../setup/keep-current.js";
 import { findTls } from "../connect/tls.js";
 import { clusterOptions } from "../input/shared-options.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
@@ -71,6 +72,7 @@ async function run(
   await requireOneProcess(nodes, access, sightings);
   const notReady = membersNotReady(nodes, rows);
   if (notReady.length === 0) {
+    await markSetupFounded(context, argv);
     const hasDiverged = nodes.some(({ status }) => status?.backup?.failure?.code === "BACKUP_DIVERGED");
     if (!hasDiverged || argv.ignoreBackup) return EXIT.done;
     throw new CliError("BACKUP_DIVERGED", EXIT.negative, "the backup holds writes that the cluster lacks");

@@ -144,7 +144,6 @@ function firstSteps(request: SetupRequest, members: readonly Machine[]): string[
     ...members.map((member) => startCommand(request, member)),
     ...(request.hasEndpointsVariable ? ["unset RAFTKV_ENDPOINTS"] : []),
     `export RAFTKV_CLIENT_DIR=${shellWord(join(request.directory, "clients", "root"))}`,
-    ...(request.restore === null ? [`${request.raftkv} auth enable --create-root --timeout 1m`] : []),
   ];
 }
 
@@ -158,7 +157,10 @@ function firstStepsInKubernetes(
   const starts = outsideKubernetes.map((machine) => startCommand(request, machine));
   // The manifests need a backup's location, and restore only from that one.
   const canUseManifests = backupTo !== null && (restore === null || restore === shellWord(backupTo));
-  return canUseManifests ? [...kubernetesInstall(shown, namespace, backupTo), ...starts] : starts;
+  if (!canUseManifests) return starts;
+  // Pods that find a backup wait for the restore Jobs, so they do not become ready.
+  const wait = restore === null ? ["kubectl rollout status statefulset raftkv"] : [];
+  return [...kubernetesInstall(shown, namespace, backupTo), ...wait, ...starts];
 }
 
 /** Pods and embedded nodes do not read the settings in their folders. */
@@ -189,9 +191,9 @@ async function setUpCluster(request: SetupRequest): Promise<Outcome> {
   const notes = request.isEmbedded
     ? ["pass each node's ca.pem, cert.pem and key.pem to embedNode as `tls`"]
     : backupNotes(request);
-  if (kubernetesNamespace(members) !== null && (next.length === 0 || request.extraHosts.length === 0))
+  if (kubernetesNamespace(members) !== null && (next.length === 0 || request.extraHosts.length === 0 || request.restore !== null))
     notes.push(
-      "the pods need their names in --extra-hosts, and --backup-to, and any restore but of its last moment needs the Jobs: see docs/kubernetes.md",
+      "the pods need their names in --extra-hosts, and --backup-to, and a restore needs the Jobs: see docs/kubernetes.md",
     );
   if (request.backupTo !== null && request.keyFile === null && holdsBackup(request.backupTo))
     notes.push(

@@ -28,6 +28,7 @@ export type EmbedSettings = Pick<
   | "listenMetrics"
   | "insecure"
   | "clientCertAuth"
+  | "initialAuth"
   | "authWithoutPeerTls"
   | "statusAccess"
   | "etcdApi"

@@ -227,7 +227,7 @@ export function reachedText({ clusterId, isTimeExact, revision, timeMs }: Fetche
 }
 
 export interface FromBackup extends Fetched {
-  /** The revision at which a cluster that is restored from this location must begin (B9). */
+  /** The first revision above all those in the location (B9). */
   readonly nextRevision: number;
 }
 

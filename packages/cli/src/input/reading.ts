@@ -18,7 +18,7 @@ const VERSION = /^--version(?:=true)?$/;
 const NAME_A_CLUSTER = "name a cluster with --endpoints HOST:PORT";
 /** These switches take only `true` and `false`. Released versions let the others be turned off with `=no` or `=` too. */
 const STRICT_SWITCHES = new Set(
-  "json detach init join insecure witness client-cert-auth prefix from-key keys-only count-only prev put delete once learner force yes all check control mark-compacted hash listen no-wait command-only follow backwards verbatim require-fence skip-trimmed clear new chunks no-password create-root auth-without-peer-tls".split(
+  "json detach init join insecure witness client-cert-auth prefix from-key keys-only count-only prev put delete once learner force yes all check control mark-compacted hash listen no-wait command-only follow backwards verbatim require-fence skip-trimmed clear new chunks no-password create-root auth-without-peer-tls initial-auth".split(
     " ",
   ),
 );

@@ -44,6 +44,11 @@ function addressSettings(machine: Machine, side: "client" | "peer", port: number
   return `listen-${side}: "0.0.0.0:${port}"\nadvertise-${side}: "${address}"`;
 }
 
+const INITIAL_AUTH = `# A new cluster begins with authentication on, and with the user root. An existing one stays as it is.
+initial-auth: true
+
+`;
+
 /** `listed` is the first member list. A node that is missing from the list only joins, and never forms a cluster. */
 function settingsOf(machine: Machine, listed: readonly Machine[]): string {
   const priority = machine.leaderPriority === undefined ? "" : `\nleader-priority: ${machine.leaderPriority}`;
@@ -72,7 +77,7 @@ key-file: \${configDir}/${CLIENT_FILES.key}
 client-cert-auth: true
 trusted-ca-file: \${configDir}/${CLIENT_FILES.ca}
 
-# Members authenticate each other.
+${listed.includes(machine) ? INITIAL_AUTH : ""}# Members authenticate each other.
 ${addressSettings(machine, "peer", machine.peerPort)}
 peer-cert-file: \${configDir}/${CLIENT_FILES.cert}
 peer-key-file: \${configDir}/${CLIENT_FILES.key}

@@ -3,6 +3,8 @@ import { basename, dirname, join } from "node:path";
 import type { MemberInfo } from "@raftkv/client";
 import { visible } from "@raftkv/node/visible-text";
 import { clientFile } from "../connect/client-folder.js";
+import { withClient } from "../connect/cluster-request.js";
+import type { ClusterOptions } from "../connect/cluster-request.js";
 import type { Context } from "../base/context.js";
 
 /** Returns the setup directory that contains the client folder in use, or null. */
@@ -37,4 +39,16 @@ export async function keepSetupCurrent(
       `warning: ${directory} was not brought up to date: ${(error as Error).message}; run \`raftkv setup refresh\``,
     );
   }
+}
+
+/**
+ * Switches the nodes' folders to `join` once a command has shown that their cluster exists, so that machines which are
+ * installed anew found no second one (R33). Later calls change nothing.
+ */
+export async function markSetupFounded(context: Context, argv: ClusterOptions): Promise<void> {
+  const directory = setupDirectoryOf(context);
+  if (directory === null || !(await import("./refresh.js")).mayFound(directory)) return;
+  await keepSetupCurrent(context, () =>
+    withClient(context, argv, (client, timeoutMs) => client.members.list({ timeoutMs })),
+  );
 }

@@ -31,9 +31,8 @@ export function kubernetesInstall(directory: string, namespace: string, location
     createCertificateSecret(directory),
     `kubectl create secret generic raftkv-backup-key --from-file=${path(BACKUP_KEY)}`,
     ...(needsVariables(location) ? [createCredentials] : []),
-    `kubectl create configmap raftkv --from-literal RAFTKV_BACKUP_TO="$(cat ${path("backup-to")})" --from-literal RAFTKV_AUTO_RESTORE=true`,
+    `kubectl create configmap raftkv --from-literal RAFTKV_BACKUP_TO="$(cat ${path("backup-to")})"`,
     "kubectl apply --kustomize contrib/kubernetes",
-    "kubectl rollout status statefulset raftkv",
   ];
 }
 

@@ -30,6 +30,17 @@ function hasBeenMember(directory: string, machine: Machine): boolean {
   return listed?.some(({ name }) => name === machine.name) === true;
 }
 
+/** Whether no node's folder has `join` yet. It is false if they cannot be read, as for an application's user. */
+export function mayFound(directory: string): boolean {
+  const nodes = join(directory, "nodes");
+  try {
+    const paths = readdirSync(nodes).map((name) => join(nodes, name, SETTINGS_FILE));
+    return paths.filter(existsSync).every((path) => openConfigFile(path, undefined)?.given("join") === null);
+  } catch {
+    return false;
+  }
+}
+
 /** Returns a node's new settings. `join` keeps a machine that is installed anew from forming a second cluster (R33). */
 function settingsFor(path: string, machine: Machine, members: readonly MemberInfo[]): string {
   // A node refuses a list whose entry for itself contradicts its other settings.

@@ -6,7 +6,11 @@ import { fileURLToPath, pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 import { expect } from "chai";
 import { rolldown } from "rolldown";
+import { connect } from "@raftkv/client";
+import type { Client } from "@raftkv/client";
 import { PATIENCE_MS, closeWithTest, httpGet, until } from "@raftkv/kit";
+import { issueWith, keyPemOf, x509 } from "@raftkv/kit/harness/certificates";
+import type { Wanted } from "@raftkv/kit/harness/certificates";
 import { probeStatus } from "../../dist/connect/probe.js";
 import { embedNode } from "../../dist/server/embed.js";
 import type { EmbedLogger, EmbedOptions, EmbedState } from "../../dist/server/embed.js";
@@ -186,6 +190,66 @@ describe("embedNode (C14)", () => {
       tls: { rejectUnauthorized: false },
     });
     expect([plain.ok, anonymous.ok]).to.deep.equal([false, false]);
+  });
+
+  it("founds a closed cluster, in which only a member's certificate is root without a user (A12, A13)", async () => {
+    const all = await planMembers(3);
+    const ca = await issueWith({
+      name: "ca",
+      hosts: [],
+      extensions: [new x509.BasicConstraintsExtension(true)],
+    });
+    const certify = async (wanted: Wanted) => {
+      const own = await issueWith({ by: ca, ...wanted });
+      return { ca: ca.pem, cert: own.pem, key: keyPemOf(own.keys) };
+    };
+    const copies = await Promise.all(
+      all.map(async (member) => {
+        const pems = await certify({ name: `service-${member.name}` });
+        const file = (part: keyof typeof pems): string => {
+          writeFileSync(`${member.dataDir}.${part}`, pems[part]);
+          return `${member.dataDir}.${part}`;
+        };
+        return embed({
+          ...member,
+          tls: { caFile: file("ca"), certFile: file("cert"), keyFile: file("key") },
+        });
+      }),
+    );
+    const clients = await Promise.all(copies.map(({ node }) => node.client(PATIENTLY)));
+    for (const client of clients) expect(await client.auth.whoami()).to.equal("root");
+    const [ofA, ofB] = clients as [Client, Client];
+    expect(await ofA.auth.status()).to.include({ enabled: true });
+
+    const endpoints = Object.values(all[0].members).map(({ client }) => client);
+    const outcomeOf = async (wanted: Wanted): Promise<string> => {
+      const client = closeWithTest(await connect({ endpoints, tls: await certify(wanted), ...PATIENTLY }));
+      return client.put("key", "value").then(
+        () => "stored",
+        ({ code }: { code: string }) => code,
+      );
+    };
+    const forClients = new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.clientAuth]);
+    for (const [wanted, outcome] of [
+      [{ name: "another member" }, "stored"],
+      [{ name: "only for clients", extensions: [forClients] }, "UNAUTHENTICATED"],
+      [{ name: "another server", hosts: [{ type: "ip", value: "127.0.0.2" }] }, "UNAUTHENTICATED"],
+    ] satisfies [Wanted, string][])
+      expect(await outcomeOf(wanted), wanted.name).to.equal(outcome);
+
+    await ofA.auth.addUser("service-b", null);
+    expect((await failureOf(ofB.put("key", "value"))).code).to.equal("PERMISSION_DENIED");
+  });
+
+  it("founds an open cluster with initialAuth or clientCertAuth off", async () => {
+    const pem = (name: string) =>
+      fileURLToPath(new URL(`../../../../tests/certificates/${name}.pem`, import.meta.url));
+    const tls = { caFile: pem("ca"), certFile: pem("server"), keyFile: pem("server-key") };
+    for (const off of [{ initialAuth: false }, { clientCertAuth: false }]) {
+      const [a] = await planMembers(1);
+      const { node } = await embed({ ...a, tls, settings: { ...a.settings, ...off } });
+      expect(await (await node.client(PATIENTLY)).auth.status()).to.include({ enabled: false });
+    }
   });
 
   it("refuses a misspelt or invalid option by its name, before it touches the disk", async () => {

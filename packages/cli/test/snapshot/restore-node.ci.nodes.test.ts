@@ -92,16 +92,16 @@ describe("snapshot restore --config", () => {
     });
   });
 
-  it("repeats no lease id, even after two restores of one backup or force-new-cluster (F12)", async () => {
-    expect((await restore()).err).to.not.contain("fencing");
-    const once = await serve();
-    expect(once.token).to.be.above(original.token);
-    expect((await restore()).err).to.match(/last belonged to [^]*--bump-revision 200000000000/);
-    expect((await restore("--bump-revision", "200000000000")).err).to.not.contain("fencing");
-    const twice = await serve();
-    expect(twice.token).to.be.above(once.token);
-    await raftkv(["admin", "force-new-cluster", "--data-dir", dataDir(), "--yes"]);
-    const all = [original, once, twice, await serve()].map(({ ids }) => ids);
+  it("repeats no token and no lease id, however often one backup is restored (B9, F12)", async () => {
+    const clusters = [original];
+    // The last restore gives the option that earlier guides showed.
+    for (const options of [[], [], ["--bump-revision", "100000000000"]]) {
+      expect((await restore(...options)).code).to.equal(0);
+      const restored = await serve();
+      expect(restored.token).to.be.above(clusters.at(-1)?.token ?? Infinity);
+      clusters.push(restored);
+    }
+    const all = clusters.map(({ ids }) => ids);
     // The ids of one cluster are close together, so each cluster has a base of its own.
     expect(new Set(all.map(([first = 0]) => Math.floor(first / 1e6))).size).to.equal(4);
     expect(new Set(all.flat()).size).to.equal(80);

@@ -13,7 +13,7 @@ import type { NodeOptions } from "../settings/node-options.js";
 import { Audit } from "./audit.js";
 import { commandOf, validateChange, checkSettings } from "./changes.js";
 import { authorize } from "./authorize.js";
-import { Login, OwnLogin, loginOfOrigin, loginOfSocket } from "./login.js";
+import { Login, OwnLogin, loginOfOrigin, originOfSocket } from "./login.js";
 import { shownName, storedName } from "./names.js";
 import type { AccessLevel } from "./needs.js";
 import { Passwords } from "./passwords/passwords.js";
@@ -34,6 +34,8 @@ export interface AuthorityOptions {
   readonly options: NodeOptions;
   readonly logger: Logger;
   readonly clusterId: () => string;
+  /** Returns the hosts whose server certificates log in as root. Only an embedded node has any (A13). */
+  readonly memberHosts: () => readonly string[];
   /** Returns the users as applied here, even while not serving. Returns null on a witness or before the store opens. */
   readonly users: () => UsersView | null;
   readonly serving: () => ServingGroup | null;
@@ -85,8 +87,12 @@ export class Authority implements Authenticator {
     this.#loginsBySocket.set(socket, loginOfOrigin(origin));
   }
 
+  originOf(socket: Socket): ClientOrigin {
+    return originOfSocket(socket, this.#options.memberHosts());
+  }
+
   ofSocket(socket: Socket): Login {
-    const login = this.#loginsBySocket.get(socket) ?? loginOfSocket(socket);
+    const login = this.#loginsBySocket.get(socket) ?? loginOfOrigin(this.originOf(socket));
     this.#loginsBySocket.set(socket, login);
     return login;
   }

@@ -1,8 +1,10 @@
+import { X509Certificate } from "node:crypto";
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
-import { MEMBER_USER } from "@raftkv/fsm";
+import { MEMBER_USER, ROOT } from "@raftkv/fsm";
 import type { UsersView } from "@raftkv/fsm";
 import type { ClientOrigin } from "@raftkv/protocol";
+import { isServerOf } from "../settings/certificates.js";
 import { storedName } from "./names.js";
 
 /** The identity behind a request. It holds no permissions; they are looked up for each authorization. */
@@ -13,17 +15,21 @@ export class Login {
   readonly proven: number;
   /** The common name of a verified client certificate, encoded by `storedName`. */
   readonly #commonName: string | null;
+  /** Whether that certificate is a member's, which logs in as root unless it names a user (A13). */
+  readonly #isMember: boolean;
   #anonymous: Login | null = null;
 
-  constructor(address: string, proven: number, certified: string | null = null) {
+  constructor(address: string, proven: number, certified: string | null = null, isMember = false) {
     this.address = address;
     this.proven = proven;
     this.#commonName = certified;
+    this.#isMember = isMember;
   }
 
   /** A key that is equal for two logins only if they identify the same user. */
   get proof(): number | string {
-    return this.#commonName ?? this.proven;
+    // No stored name has a character above U+00FF.
+    return this.#isMember ? `\u0100${this.#commonName ?? ""}` : (this.#commonName ?? this.proven);
   }
 
   /**
@@ -37,7 +43,8 @@ export class Login {
 
   /** Returns the user's number, or 0 if anonymous. A certificate maps to the current user with the certified name. */
   numberIn(users: UsersView | null): number {
-    return this.#commonName === null ? this.proven : (users?.named(this.#commonName)?.number ?? 0);
+    const named = this.#commonName === null ? null : users?.named(this.#commonName);
+    return (named ?? (this.#isMember ? users?.named(ROOT) : null))?.number ?? this.proven;
   }
 }
 
@@ -57,22 +64,21 @@ export class OwnLogin extends Login {
   }
 }
 
-export function originOfSocket(socket: Socket): ClientOrigin {
+/** @param memberHosts the hosts whose server certificates count as a member's. */
+export function originOfSocket(socket: Socket, memberHosts: readonly string[]): ClientOrigin {
   const certificate = socket instanceof TLSSocket && socket.authorized ? socket.getPeerCertificate() : null;
   // A certificate with several common names yields an array, and identifies no user.
   const name: unknown = certificate?.subject?.CN;
+  const raw = certificate?.raw;
   return {
     address: socket.remoteAddress ?? "",
     port: socket.remotePort ?? 0,
-    isCertified: certificate?.raw !== undefined,
+    isCertified: raw !== undefined,
     commonName: typeof name === "string" ? name : null,
+    isMember: raw !== undefined && memberHosts.some((host) => isServerOf(new X509Certificate(raw), host)),
   };
 }
 
-export function loginOfOrigin({ address, commonName }: ClientOrigin): Login {
-  return new Login(address, 0, commonName === null ? null : storedName(commonName));
-}
-
-export function loginOfSocket(socket: Socket): Login {
-  return loginOfOrigin(originOfSocket(socket));
+export function loginOfOrigin({ address, commonName, isMember }: ClientOrigin): Login {
+  return new Login(address, 0, commonName === null ? null : storedName(commonName), isMember);
 }

@@ -6,17 +6,9 @@ import { replaceFileDurably } from "./durable-file.js";
 import { createDirectory } from "./identity.js";
 import type { MemberRecord, NodeRecord } from "./node-record.js";
 
-/**
- * The stored revision is rounded down to a multiple of this, so that the file is not rewritten at every election. It
- * only has to show the much larger jump in revisions that a restore causes.
- */
-const REVISION_STEP = 1_000_000_000;
-
 export interface KnownCluster {
   readonly clusterId: string;
   readonly members: readonly InitialMember[];
-  /** The cluster has reached at least this revision. */
-  readonly revision: number;
 }
 
 /** Returns the member's entry in `--initial-cluster`. */
@@ -49,7 +41,6 @@ export class ClusterFile {
   readonly #warn: (message: string) => void;
   #text: string | null = null;
   #hasSeenLeader = false;
-  #revision = 0;
 
   constructor({ clusterFile }: Pick<NodeOptions, "clusterFile">, warn: (message: string) => void) {
     this.#path = clusterFile;
@@ -60,11 +51,10 @@ export class ClusterFile {
    * Records the cluster and its members. Nothing is written until a leader has been seen, because founding members that
    * have elected none may still have to start over (R31).
    */
-  keep({ clusterId, members }: NodeRecord, hasLeader: boolean, revision: number): void {
+  keep({ clusterId, members }: NodeRecord, hasLeader: boolean): void {
     this.#hasSeenLeader ||= hasLeader;
-    this.#revision = Math.max(this.#revision, revision - (revision % REVISION_STEP));
     if (this.#path === undefined || !this.#hasSeenLeader) return;
-    const text = `${JSON.stringify({ clusterId, members: members.map(entryOf), revision: this.#revision }, null, 2)}\n`;
+    const text = `${JSON.stringify({ clusterId, members: members.map(entryOf) }, null, 2)}\n`;
     if (text === this.#text) return;
     try {
       createDirectory(dirname(this.#path));

@@ -7,6 +7,7 @@ import { replaceFileDurably, syncDirectory } from "./durable-file.js";
 import { OlderCopyError } from "./older-copy.js";
 import { readRecovered, RecoveredError } from "./recovered-file.js";
 import { DataDirectoryError } from "../base/errors.js";
+import { whyNotFound } from "../settings/founding.js";
 import { holdsStore } from "../settings/holds-data.js";
 import { formatHostPort } from "../settings/host-port.js";
 import type { InitialMember, NodeOptions } from "../settings/node-options.js";
@@ -38,6 +39,8 @@ export function checkDataDirectory(options: NodeOptions): void {
       `${dataDir} holds no node: give --init to start a new cluster, or --join to join an existing one, or --auto for either`,
     );
   }
+  const refusal = start === "init" && options.auto !== true ? whyNotFound(options) : null;
+  if (refusal !== null) throw refusal;
 }
 
 function checkRecord(record: NodeRecord, options: NodeOptions): void {
@@ -70,7 +73,7 @@ export function removedError(name: string): DataDirectoryError {
 function unfinishedError(dataDir: string): DataDirectoryError {
   return new DataDirectoryError(
     "UNFINISHED",
-    `\`raftkv admin force-new-cluster\` was interrupted in ${dataDir}: run it again`,
+    `\`raftkv admin force-new-cluster\` was interrupted in ${dataDir}: run \`raftkv recover\` in its place`,
   );
 }
 

@@ -15,6 +15,8 @@ export interface RestoredFrom {
   readonly term: number;
   /** A fingerprint that is equal on all members restored from the same snapshot with the same options. */
   readonly source: string;
+  /** The store's revision as restored, from which the first leader jumps ahead. It is absent if none does (B9). */
+  readonly jumpsFrom?: number;
   /** The members that had no vote in the snapshot's cluster. It is absent if there were none (B15). */
   readonly standbys?: readonly string[];
   /** The cluster that had lost its majority, if `raftkv recover` made this one. Its other members then join (R37). */
@@ -37,11 +39,13 @@ export interface NodeRecord {
   readonly former: readonly MemberRecord[];
   /** Null if the directory was not restored from a snapshot. */
   readonly restored: RestoredFrom | null;
+  /** Set if this node has founded its cluster with --initial-auth (A12). */
+  readonly initialAuth?: true;
   /** The log index of the committed configuration with these members, or 0 for the founding members. */
   readonly membersIndex: number;
   /** Whether the cluster has removed this server, which must then never serve again. */
   readonly removed: boolean;
-  /** Whether `force-new-cluster` was interrupted. If so, the log may lack the new configuration. */
+  /** Whether an earlier release's `force-new-cluster` was interrupted. If so, the log may lack the new configuration. */
   readonly unfinished: boolean;
   /** Set if this directory was found to be an outdated copy. The text describes the evidence (R27). */
   readonly olderCopy?: string | undefined;

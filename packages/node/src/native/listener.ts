@@ -11,7 +11,6 @@ import {
 } from "@raftkv/protocol";
 import type { ClientOrigin, LeaderHint, MemberAddress } from "@raftkv/protocol";
 import { setImmediate } from "@raftkv/protocol/timers";
-import { originOfSocket } from "../auth/login.js";
 import type { ClientTraffic } from "../metrics/client-traffic.js";
 import type { ClientAddress, UpgradeHandler } from "../net/client-address.js";
 import { TOO_MANY_CONNECTIONS } from "../net/connection-gate.js";
@@ -91,15 +90,16 @@ export class NativeListener implements UpgradeHandler {
       return;
     }
     if (!this.#hasCapacityFor(socket)) return;
+    const origin = this.#host.dispatcher.authority.originOf(socket);
     const member = request.headers[MEMBER_HEADER]?.toString();
     if (member !== undefined) {
-      const isRelayed = this.#relays.takePage(member, socket);
-      if (!isRelayed) this.#pages.serve(socket, originOfSocket(socket));
+      const isRelayed = this.#relays.takePage(member, socket, origin);
+      if (!isRelayed) this.#pages.serve(socket, origin);
       return;
     }
     const asksForLeader = request.headers[RELAY_HEADER] !== undefined;
-    const isRelayed = asksForLeader && this.#relays.take(request, socket, head);
-    if (!isRelayed) this.#accept(request, socket, head, originOfSocket(socket));
+    const isRelayed = asksForLeader && this.#relays.take(request, socket, head, origin);
+    if (!isRelayed) this.#accept(request, socket, head, origin);
   }
 
   /** Accepts a client whose connection another member relays to this node's peer address (C13). */

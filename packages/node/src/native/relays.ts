@@ -1,9 +1,8 @@
 import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
-import type { LeaderHint } from "@raftkv/protocol";
+import type { ClientOrigin, LeaderHint } from "@raftkv/protocol";
 import { WORDING } from "@raftkv/protocol/internal";
 import { performance } from "@raftkv/protocol/timers";
-import { originOfSocket } from "../auth/login.js";
 import type { ClientAddress } from "../net/client-address.js";
 import type { MonitoredConnection } from "../net/connection-monitor.js";
 import { refuseUpgrade, refuseWithStatus } from "../net/refuse-upgrade.js";
@@ -44,23 +43,23 @@ export class Relays {
   }
 
   /** Takes the upgrade of a client that asks for the leader. Returns false if this node is the leader itself. */
-  take(request: IncomingMessage, socket: Socket, head: Buffer): boolean {
+  take(request: IncomingMessage, socket: Socket, head: Buffer, client: ClientOrigin): boolean {
     const { leader, name } = this.#options;
     const to = leader()?.name;
     const key = request.headers["sec-websocket-key"] ?? "";
     if (to === name) return false;
     if (to === undefined) refuseWithStatus(socket, `502 node ${name} knows of no leader`);
     else if (key === "") refuseWithStatus(socket, "400 Bad Request");
-    else this.#begin(socket, head, { to, key });
+    else this.#begin(socket, head, to, { client, key });
     return true;
   }
 
   /** Takes the upgrade of a client that asks for a page of `member`. Returns false if this node is that member. */
-  takePage(member: string, socket: Socket): boolean {
+  takePage(member: string, socket: Socket, client: ClientOrigin): boolean {
     const { laneTo, name } = this.#options;
     if (member === name) return false;
     if (laneTo(member) === null) refuseWithStatus(socket, `502 node ${name} knows no such member`);
-    else this.#begin(socket, Buffer.alloc(0), { to: member, key: "" });
+    else this.#begin(socket, Buffer.alloc(0), member, { client, key: "" });
     return true;
   }
 
@@ -75,14 +74,18 @@ export class Relays {
   }
 
   /** Creates and queues a relay. `key` is the client's WebSocket key, or "" for a page. */
-  #begin(socket: Socket, head: Buffer, { key, to }: { readonly to: string; readonly key: string }): void {
+  #begin(
+    socket: Socket,
+    head: Buffer,
+    to: string,
+    upgrade: { readonly client: ClientOrigin; readonly key: string },
+  ): void {
     const { address, laneTo, name } = this.#options;
     if (!address.admit(socket)) return void socket.destroy();
     address.gate.admitted(socket);
-    const isPage = key === "";
+    const isPage = upgrade.key === "";
     const queue = this.#dialQueues.get(isPage ? to : TO_LEADER) ?? new Set();
     this.#dialQueues.set(isPage ? to : TO_LEADER, queue);
-    const upgrade = { client: originOfSocket(socket), key };
     const relay: Relay = new Relay(socket, head, {
       address,
       isPage,

@@ -23,8 +23,6 @@ export interface RestoredNode extends Restored {
   readonly aside: string | null;
   /** The id of the cluster to which the node last belonged, or null if that is unknown. */
   readonly formerCluster: string | null;
-  /** The highest revision that this node is known to have reached before, or 0. */
-  readonly formerRevision: number;
   /** The members that begin without a vote. */
   readonly standbys: readonly string[];
 }
@@ -109,14 +107,13 @@ export function restoreNode(
       if (snapshotCluster !== null)
         approve?.(snapshotCluster, formerCluster === null ? [] : [formerCluster, ...ancestors]);
       const restored = await restoreSnapshot({ ...restore, targets: [{ name, dataDir: stagedOf(dataDir) }] });
-      const formerRevision = Math.max(clusterFile?.revision ?? 0, checkpoint?.revision ?? 0);
       const record = openRecordOf(stagedOf(dataDir));
       const aside = setAside(dataDir);
       // A witness has no store.
       if (!isWitness(record)) moveIn(dataDir);
       saveRecord(dataDir, record);
       const standbys = standbysOf(record).map((member) => member.name);
-      return { ...restored, aside, formerCluster, formerRevision, standbys };
+      return { ...restored, aside, formerCluster, standbys };
     } finally {
       endStaging(dataDir);
     }

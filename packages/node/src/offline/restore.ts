@@ -15,7 +15,7 @@ import { standbysIn } from "../backup/promise/record.js";
 import { demandMounted, markMounts, markerOf } from "../data-dir/mount-marker.js";
 import { DataDirectoryError } from "../base/errors.js";
 import { FIRST_GROUP } from "../group/open-group.js";
-import { changedHead, replayedDigest, sourceOf } from "../group/snapshot/restored-head.js";
+import { changedHead, replayedDigest, originOf } from "../group/snapshot/restored-head.js";
 import { createDirectory, newRecord, saveRecord } from "../data-dir/identity.js";
 import { ConfigurationError } from "../settings/settings.js";
 import { warnOfUnknown } from "../settings/unknown-settings.js";
@@ -31,8 +31,8 @@ export interface RestoreOptions {
   readonly members: readonly InitialMember[];
   /** The members whose data directories are created by this call. */
   readonly targets: readonly { readonly name: string; readonly dataDir: string }[];
-  /** The number of revisions to skip, so that no revision that clients of the old cluster have seen is reused. */
-  readonly bumpRevision: number;
+  /** The least number of revisions to skip. The first leader jumps further, unless this is 0 (B9). */
+  readonly bumpRevision?: number | undefined;
   /** Marks all older revisions as compacted, so that a client cannot resume a read or watch from the old cluster. */
   readonly markCompacted: boolean;
   /** Suspends expiry, trimming and age-based compaction until the operator resumes them. */
@@ -197,18 +197,21 @@ async function fillTargets(options: RestoreOptions, openTargets: readonly OpenTa
     contentsHash === null ? null : await verifyStores(openTargets, newHead, contentsHash, report.verified);
   const { index, term, revision, floor, keys } = newHead;
   const identity = about.isReplayed === true ? replayedDigest(about.clusterId, head) : digest;
-  const source = sourceOf(identity, newHead, options.holdExpiry === true);
+  const origin = originOf(identity, newHead, {
+    isHeld: options.holdExpiry === true,
+    jumps: options.bumpRevision !== 0,
+  });
   // This is the caller's last chance to give up, which it does by throwing.
   onProgress(fileBytes, fileBytes);
   for (const { name, dataDir } of openTargets) {
     saveRecord(
       dataDir,
       newRecord(name, options.members, {
-        restored: { index, term, source, ...standbysIn(head, about.clusterId) },
+        restored: { ...origin, ...standbysIn(head, about.clusterId) },
       }),
     );
   }
-  return { about, index, term, revision, floor, keys, source, hash: contentsHash, stateHash };
+  return { about, index, term, revision, floor, keys, source: origin.source, hash: contentsHash, stateHash };
 }
 
 /**

@@ -13,6 +13,7 @@ import { moveIn, stage, storeOf } from "../backup/founding/restore-in-place.js";
 import { revisionAfter } from "../backup/replay/catalog.js";
 import { Replay } from "../backup/replay/replay.js";
 import { DataDirectoryError } from "../base/errors.js";
+import { firstRevisionAfter } from "../base/revision-clock.js";
 import { drillOf, endDrill } from "../data-dir/drill.js";
 import { syncDirectory } from "../data-dir/durable-file.js";
 import { newRecord, recordPath, saveRecord } from "../data-dir/identity.js";
@@ -28,14 +29,6 @@ import type { Start } from "./remains.js";
 import { positionText, withSurvey } from "./survey.js";
 import type { Sources, Survey } from "./survey.js";
 import { SurvivorLog } from "./survivor-log.js";
-
-/**
- * An earlier recovery on another survivor may have left no trace here. Its cluster has used fewer revisions than this
- * clock has counted since, so that no fencing token is given twice.
- */
-const EPOCH_MS = 1_767_225_600_000;
-const REVISIONS_PER_MS = 100;
-const revisionsSinceEpoch = (): number => Math.max(0, Date.now() - EPOCH_MS) * REVISIONS_PER_MS;
 
 export interface RecoveryReports {
   readonly onSurvey: (survey: Survey) => void;
@@ -138,7 +131,7 @@ async function buildFrom(
         `the data reaches only ${positionText(reached)}, and not ${positionText(end)}`,
       );
     const clusterId = record.clusterId as string;
-    const revision = revisionAfter(clusters, replay.store.revision) + revisionsSinceEpoch();
+    const revision = firstRevisionAfter(revisionAfter(clusters, replay.store.revision));
     const onCopied = progress("copying", (await estimatedBytesOf(replay.store)) ?? 0);
     const { index, term } = await stage(dataDir, replay.store, { clusterId, revision }, onCopied);
 

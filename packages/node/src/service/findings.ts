@@ -188,6 +188,7 @@ function* lookupFindings(statuses: readonly NodeStatus[]): Generator<Finding> {
 
 function* leaderFindings({
   awaitedVoters = [],
+  certificatesAllowAll,
   clockAlarm,
   clusterId,
   history,
@@ -206,6 +207,12 @@ function* leaderFindings({
       ...headline(name, "warn", "joining", "does not vote yet"),
       reason: "it does not count towards a majority",
       advice: `This ends when ${CONDITIONS.joining.endsWhen}.`,
+    };
+  if (certificatesAllowAll)
+    yield {
+      ...warning("authentication is off"),
+      reason: "every client that has a certificate may read, change and delete everything",
+      advice: 'Give each client a user and a role, and follow "Enable authentication" in docs/users.md.',
     };
   if (clockAlarm)
     yield {

@@ -133,6 +133,7 @@ export class NodeCondition {
     const group = serving()?.group;
     if (group === undefined) return formation.formed ? "starting" : "forming";
     if (group.healing?.isUnderWay === true) return "healing";
+    if (!this.#hasStarted && group.isOpening) return "forming";
     this.#endStartIfOver(group);
     return this.#hasStarted ? null : "starting";
   }

@@ -115,6 +115,8 @@ export interface NodeStatus {
   readonly setAside?: readonly string[];
   /** The earliest expiry among the certificates of both addresses and their CAs, or null without TLS. */
   readonly certificateEnd?: CertificateEnd | null;
+  /** Whether clients need a certificate while authentication is off, so that each may do everything. */
+  readonly certificatesAllowAll?: boolean;
   /** Why the node goes on with an old certificate, or null. */
   readonly certificateKept?: string | null;
   /** Why the peer certificate that the node has taken fails a handshake, or null. */
@@ -170,6 +172,11 @@ export async function nodeStatus(source: StatusSource, hash: boolean | number): 
   const leases = serving?.group.leaderLeases ?? null;
   const checks = serving?.data?.hashChecks.state ?? null;
   const snapshotShortage = source.snapshotShortage?.() ?? null;
+  // A follower may have applied too little to know, as a new member has.
+  const isOpen =
+    serving?.group.isCaughtUpLeader === true &&
+    !serving.group.isOpening &&
+    serving.group.data?.replica.users?.enabled === false;
   const roleWithoutRaft = formation.isJoining ? "joining" : "forming";
   return {
     name: record.name,
@@ -220,6 +227,7 @@ export async function nodeStatus(source: StatusSource, hash: boolean | number): 
     hungDisks: source.hungDisks?.() ?? [],
     snapshotShortage,
     setAside: (snapshotShortage ?? source.space().low) === null ? [] : setAsideFolders(options.dataDir),
+    certificatesAllowAll: Boolean(options.clientCertificates?.ca) && isOpen,
     certificateEnd: source.certificateEnd(),
     certificateKept: source.certificateKept(),
     certificateFailing: source.certificateFailing?.() ?? null,

@@ -92,14 +92,12 @@ export function withPartialChains<Tls extends Server>(server: Tls, options: Secu
 export function warningsAbout(
   { cert, who }: CertificateFiles,
   { certificate }: Certificates,
-  advertisedHost: string,
+  host: string,
 ): readonly string[] {
   const warnings: string[] = [];
   if (expiryOf(certificate) <= Date.now())
     warnings.push(`the certificate in ${cert.path} expired on ${certificate.validTo}: ${who} refuse it`);
-  const host = advertisedHost.replace(/\.$/, "");
-  const name = isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host);
-  if (name === undefined)
+  if (!isServerOf(certificate, host))
     warnings.push(`the certificate in ${cert.path} is not for ${host}, where ${who} connect: they refuse it`);
   return warnings;
 }
@@ -107,6 +105,12 @@ export function warningsAbout(
 /** Returns true if the certificate allows server use (serverAuth), as every member's certificate must. */
 export function isForServers(certificate: X509Certificate): boolean {
   return isFor(certificate, SERVER_AUTH);
+}
+
+/** Returns true if a server at `host` could use the certificate. */
+export function isServerOf(certificate: X509Certificate, host: string): boolean {
+  const name = isIP(host) === 0 ? certificate.checkHost(host.replace(/\.$/, "")) : certificate.checkIP(host);
+  return name !== undefined && isForServers(certificate);
 }
 
 function isFor({ keyUsage }: X509Certificate, usage: string): boolean {

@@ -49,6 +49,8 @@ export interface NodeOptions extends KnobValues, TlsOptions, BackupOptions {
   /** Defaults to `anybody`. */
   readonly statusAccess?: (typeof STATUS_ACCESSES)[number];
   readonly authWithoutPeerTls?: boolean;
+  /** Whether a cluster that this node founds begins with authentication on. */
+  readonly initialAuth?: boolean;
   /** @internal Whether the operator chose `heartbeatMs`. An idle leader then keeps to it, even if it is the default. */
   readonly isHeartbeatGiven?: boolean;
   /** @internal Whether the operator chose `backupKeepMs`, which may then shorten the retention to the default. */

@@ -3,6 +3,7 @@ import { parseFsmSyncMode } from "@raftkv/store/sync-mode";
 import { readBackupOptions } from "./backup-options.js";
 import { openConfigFile } from "./config-file.js";
 import { directoryPath, filePath } from "./given-path.js";
+import { holdsData } from "./holds-data.js";
 import {
   HOST_PORT_ALLOWED,
   formatHostPort,
@@ -132,12 +133,12 @@ function checkKnobs(settings: Settings, knobs: KnobValues): void {
 }
 
 /** Listening on a network without TLS exposes all data, so it requires --insecure (C9). */
-function checkListenAddress(setting: string, address: HostPort, certFlag: string): void {
+function checkListenAddress(setting: string, address: HostPort, tlsFlags: string): void {
   if (isLoopback(address.host)) return;
   throw new ConfigurationError(
     setting,
     formatHostPort(address),
-    `a loopback address (127.0.0.1, ::1, localhost), since nothing is encrypted there: ${certFlag} makes it TLS. ` +
+    `a loopback address (127.0.0.1, ::1, localhost), since nothing is encrypted there: ${tlsFlags} protect it. ` +
       "To listen on a network all the same, add --insecure",
   );
 }
@@ -148,7 +149,11 @@ function readAddresses(settings: Settings, insecure: boolean, tls: TlsOptions) {
     const isClient = option === "listenClient";
     const certificates = isClient ? tls.clientCertificates : tls.peerCertificates;
     if (!insecure && certificates === null)
-      checkListenAddress(settings.nameOf(option), address, flagOf(isClient ? "certFile" : "peerCertFile"));
+      checkListenAddress(
+        settings.nameOf(option),
+        address,
+        isClient ? "--cert-file and --client-cert-auth" : "--peer-cert-file and its CA",
+      );
     return address;
   };
   const advertise = (option: "advertiseClient" | "advertisePeer", fallback: HostPort): HostPort => {
@@ -178,6 +183,14 @@ function readAddresses(settings: Settings, insecure: boolean, tls: TlsOptions) {
     advertiseClient: advertise("advertiseClient", listenClient),
     advertisePeer: advertise("advertisePeer", listenPeer),
   };
+}
+
+/** A node that has data founds nothing, so its certificates do not matter here (A12). */
+function readInitialAuth(settings: Settings, tls: TlsOptions, dataDir: string): boolean {
+  const isOn = settings.isOn("initialAuth");
+  if (!isOn || (tls.clientCertificates?.ca && tls.peerCertificates) || holdsData(dataDir)) return isOn;
+  const allowed = "given with --client-cert-auth and --peer-cert-file, because root logs in by certificate";
+  throw new ConfigurationError(settings.nameOf("initialAuth"), "true", allowed);
 }
 
 function readStart(settings: Settings): NodeOptions["start"] {
@@ -300,6 +313,7 @@ export function readNodeOptions(settings: Settings): NodeOptions {
     console: settings.parsed("console", "off, read-only or on", parseConsole),
     consoleHosts: settings.parsed("consoleHosts", "host names, separated by commas", parseHostNames) ?? [],
     statusAccess: settings.parsed("statusAccess", STATUS_ACCESSES.join(", "), parseStatusAccess) ?? "anybody",
+    initialAuth: readInitialAuth(settings, tls, dataDir),
     authWithoutPeerTls: settings.isOn("authWithoutPeerTls"),
     isHeartbeatGiven: settings.given("heartbeatMs") !== null,
     isBackupKeepGiven: settings.given("backupKeepMs") !== null,

@@ -60,6 +60,7 @@ export const SETTINGS = {
   backupTo: text("back up continuously to this shared directory, or to s3://BUCKET/PREFIX"),
   backupKeyFile: text("the keys that encrypt the backup: lines of 64 hexadecimal digits, the newest first"),
   autoRestore: onOff("with --auto: restore the backup when all founders have lost their data"),
+  initialAuth: onOff("found a new cluster with authentication on, and a root who logs in by certificate"),
   authWithoutPeerTls: onOff("allow enabling authentication without TLS between members"),
   statusAccess: text(
     "who may read /metrics and /v1/status while authentication is on: anybody, login or root",

@@ -19,7 +19,8 @@ export type RawFlagName =
   | "insecure"
   | "witness"
   | "clientCertAuth"
-  | "authWithoutPeerTls";
+  | "authWithoutPeerTls"
+  | "initialAuth";
 
 /** Looks up settings: a flag overrides a variable, which overrides the file. An empty variable counts as unset. */
 export class Settings {

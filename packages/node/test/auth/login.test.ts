@@ -2,7 +2,7 @@ import { Socket } from "node:net";
 import { expect } from "chai";
 import { TLSSocket } from "node:tls";
 import { MEMBER_USER } from "@raftkv/fsm";
-import { OwnLogin, loginOfSocket } from "../../dist/auth/login.js";
+import { OwnLogin, loginOfOrigin, originOfSocket } from "../../dist/auth/login.js";
 import { ANN, twoUsers, usersAfter } from "./two-users.js";
 
 // A `Login` is the identity behind a request, and `numberIn` finds its user's number in a user table, or 0 for nobody.
@@ -11,9 +11,8 @@ import { ANN, twoUsers, usersAfter } from "./two-users.js";
 // Returns the login of a TLS client whose certificate has the common name `CN`, and was verified if `authorized`.
 function loginWith(CN: unknown, authorized = true) {
   const socket = new TLSSocket(new Socket());
-  return loginOfSocket(
-    Object.assign(socket, { authorized, getPeerCertificate: () => ({ subject: { CN } }) }),
-  );
+  Object.assign(socket, { authorized, getPeerCertificate: () => ({ subject: { CN } }) });
+  return loginOfOrigin(originOfSocket(socket, []));
 }
 
 describe("Login (A5)", () => {

@@ -11,24 +11,13 @@ import { member } from "../peer/formation/records.js";
 const RECORD = record({ clusterId: "id", members: [member("a")] });
 
 describe("ClusterFile", () => {
-  it("is written once a leader has been seen, with a rounded revision that never falls (R31)", () => {
+  it("is written once a leader has been seen (R31)", () => {
     const options = { clusterFile: join(testDirectory(), "new", "cluster.json") };
     const file = new ClusterFile(options, (warning) => expect.fail(warning));
-    file.keep(RECORD, false, 1);
+    file.keep(RECORD, false);
     expect([hasHadCluster(options), readClusterFile(options)]).to.deep.equal([false, null]);
-    // The rows are successive updates. The stored revision is rounded down to a multiple of 1e9.
-    for (const [hasLeader, revision, stored] of [
-      [true, 1e9 - 1, 0],
-      [false, 1e9 + 1, 1e9],
-      [true, 1, 1e9],
-    ] as const) {
-      file.keep(RECORD, hasLeader, revision);
-      expect(readClusterFile(options)).to.nested.include({
-        clusterId: "id",
-        revision: stored,
-        "members.0.name": "a",
-      });
-    }
+    file.keep(RECORD, true);
+    expect(readClusterFile(options)).to.nested.include({ clusterId: "id", "members.0.name": "a" });
   });
 
   it("proves an earlier cluster even if it is unusable (R33)", () => {
@@ -42,15 +31,15 @@ describe("ClusterFile", () => {
   it("is not written again while nothing changes", () => {
     const options = { clusterFile: join(testDirectory(), "cluster.json") };
     const file = new ClusterFile(options, (warning) => expect.fail(warning));
-    file.keep(RECORD, true, 1);
+    file.keep(RECORD, true);
     rmSync(options.clusterFile);
-    file.keep(RECORD, true, 2);
+    file.keep(RECORD, true);
     expect(existsSync(options.clusterFile)).to.equal(false);
   });
 
   it("knows no cluster and gives no warning without the option", () => {
     const options = {};
-    new ClusterFile(options, (warning) => expect.fail(warning)).keep(RECORD, true, 1);
+    new ClusterFile(options, (warning) => expect.fail(warning)).keep(RECORD, true);
     expect([hasHadCluster(options), readClusterFile(options)]).to.deep.equal([false, null]);
   });
 

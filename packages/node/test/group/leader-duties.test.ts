@@ -55,6 +55,7 @@ function justElected(ownSettings: Partial<Settings> = {}) {
     floor: 0,
   };
   const duties = new LeaderDuties({
+    openingStep: () => null,
     machine: () => node.machine,
     settings: { ...OWN_DEFAULTS, ...ownSettings },
     formatOfAll: () => node.formatOfAll,

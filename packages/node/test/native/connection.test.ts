@@ -83,7 +83,7 @@ function accepted() {
   const connection = new ClientConnection(
     webSocket as never,
     socket as never,
-    { address: "127.0.0.1", port: 1, commonName: null, isCertified: false },
+    { address: "127.0.0.1", port: 1, commonName: null, isMember: false, isCertified: false },
     standIn(host),
   );
   sockets.push(webSocket);

@@ -53,7 +53,13 @@ describe("NativeDispatcher", () => {
       identity: () => expect.fail("no client says hello"),
       replay: () => null,
       authority: closeWithTest(
-        new Authority({ ...node, options: NODE_OPTIONS, logger: SILENT, clusterId: () => "c" }),
+        new Authority({
+          ...node,
+          options: NODE_OPTIONS,
+          logger: SILENT,
+          memberHosts: () => [],
+          clusterId: () => "c",
+        }),
       ),
       watches: new Watches({
         ...node,

@@ -75,7 +75,7 @@ function setUp({ leads = true, wantsCertificates = false } = {}) {
   }
   function relayed({ headers = {}, isCertified = false } = {}): FakeSocket {
     const socket = new FakeSocket();
-    const origin = { address: "127.0.0.1", port: 1, commonName: null, isCertified };
+    const origin = { address: "127.0.0.1", port: 1, commonName: null, isMember: false, isCertified };
     listener.relayed(requestOf(headers), socket, Buffer.alloc(0), origin);
     return socket;
   }

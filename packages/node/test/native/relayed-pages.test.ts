@@ -22,6 +22,7 @@ function setUp({ hasCapacity = true } = {}) {
     address: "127.0.0.1",
     port: 1,
     commonName: null,
+    isMember: false,
     isCertified: false,
   });
   /** Sends the requests at once, and waits for the end of the connection. */

@@ -67,7 +67,7 @@ describe("a relayed client (C13)", () => {
       socket.on("error", () => undefined).terminate();
       return statusCode;
     };
-    const client = { address: "127.0.0.1", port: 1, isCertified: true, commonName: "root" };
+    const client = { address: "127.0.0.1", port: 1, isCertified: true, commonName: "root", isMember: false };
     const member = { clusterId: clusterId ?? "", serverId, client };
     expect(await statusOf(encodeRelayed(member))).to.equal(101);
     const strangers = [

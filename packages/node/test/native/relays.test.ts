@@ -7,6 +7,8 @@ import { standIn, stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
 import { Relays } from "../../dist/native/relays.js";
 
+const ORIGIN = { address: "", port: 0, isCertified: false, commonName: null, isMember: false };
+
 const UPGRADED = "HTTP/1.1 101 ";
 const [HANDSHAKE_MS, SILENCE_MS] = [10, 100];
 
@@ -78,12 +80,12 @@ function relaying({ leader = "other" }: { leader?: string | null } = {}) {
     const request = Object.assign(new IncomingMessage(new Socket()), {
       headers: { "sec-websocket-key": key },
     });
-    const isTaken = relays.take(request, client as never, Buffer.from("head "));
+    const isTaken = relays.take(request, client as never, Buffer.from("head "), ORIGIN);
     return { client, isTaken, upstream: upstreams.at(-1) as FakeSocket };
   };
   const askPageOf = (member: string) => {
     const client = new FakeSocket();
-    const isTaken = relays.takePage(member, client as never);
+    const isTaken = relays.takePage(member, client as never, ORIGIN);
     return { client, isTaken, upstream: upstreams.at(-1) as FakeSocket };
   };
   const checkTimeoutsAt = (nowMs: number, { wasStalled = false } = {}) => {

@@ -125,18 +125,18 @@ describe("restoreNode", () => {
   it("restores into a new directory, with nothing set aside or left over", async () => {
     const { approvals, dataDir, restore } = await setUp();
     const restored = await restore();
-    expect(restored).to.include({ aside: null, formerCluster: null, formerRevision: 0 });
+    expect(restored).to.include({ aside: null, formerCluster: null });
     expect(approvals).to.deep.equal([{ source: "saved", lineage: [] }]);
     expect(openRecordOf(dataDir).restored?.source).to.equal(restored.source);
     expect(readdirSync(dataDir)).to.have.members(["groups", "node.json", "wal"]);
   });
 
-  it("sets a member's data aside, and reports its cluster and the revision that it had reached", async () => {
+  it("sets a member's data aside, and reports its cluster", async () => {
     const { approvals, dataDir, restore } = await setUp();
-    const { revision } = await restore({ bumpRevision: 1_000 });
+    await restore();
     writeRecord(dataDir, SERVED);
-    const { aside, formerCluster, formerRevision } = await restore();
-    expect([formerCluster, formerRevision]).to.deep.equal(["former", revision]);
+    const { aside, formerCluster } = await restore();
+    expect(formerCluster).to.equal("former");
     expect(approvals.at(-1)?.lineage).to.deep.equal(["former", "saved", "oldest"]);
     expect(openRecordOf(aside ?? "").clusterId).to.equal("former");
   });

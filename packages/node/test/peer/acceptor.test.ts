@@ -93,7 +93,7 @@ describe("PeerAcceptor", () => {
 
   it("takes a relayed client only from a member of its own cluster (R25)", async () => {
     const { statusOfUpgrade } = await setUp();
-    const client = { address: "127.0.0.1", port: 1, isCertified: false, commonName: null };
+    const client = { address: "127.0.0.1", port: 1, isCertified: false, commonName: null, isMember: false };
     const relayFrom = (clusterId: string, serverId: string) =>
       statusOfUpgrade(RELAY_PATH, { [RELAYED_HEADER]: encodeRelayed({ clusterId, serverId, client }) });
     expect(await relayFrom("ours", "id-n2")).to.equal(RELAYED_STATUS);

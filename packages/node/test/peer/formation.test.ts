@@ -128,6 +128,7 @@ describe("Formation (R21, R25)", () => {
       onMembers: () => events.push("members"),
       onRemoved: () => events.push("removed"),
       onIdentity: () => events.push("identity"),
+      onFailed: (error) => expect.fail(String(error)),
       whyNotReplaced: () => null,
     });
     closeWithTest(formation.callers);

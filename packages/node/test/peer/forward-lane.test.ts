@@ -25,7 +25,7 @@ describe("ForwardLane", () => {
 
   it("relays no client while the member is disconnected", () => {
     const lane = new ForwardLane({} as Dialling, () => ({}) as ForwardEnds);
-    expect(lane.relay({ client: originOfSocket(new Socket()), key: "" })).to.equal(null);
+    expect(lane.relay({ client: originOfSocket(new Socket(), []), key: "" })).to.equal(null);
   });
 
   it("dials only once, however often it is opened", () => {

@@ -27,6 +27,7 @@ describe("PeerTransport.linkTo", () => {
       onFormed: ignored,
       onRemoved: ignored,
       onIdentity: ignored,
+      onFailed: (error) => expect.fail(String(error)),
       whyNotReplaced: () => null,
     });
     const { members } = formation.identity();

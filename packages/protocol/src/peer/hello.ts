@@ -81,6 +81,8 @@ export interface PeerIdentity {
   readonly dialsFromMemory?: true;
   /** @internal A node draws this at each start. Commands and versions before 0.10.0 omit it (R41). */
   readonly runId?: string;
+  /** Present if the cluster that the node founds, or has founded, begins with authentication on (A12). */
+  readonly initialAuth?: true;
 }
 
 /** Nodes with --auto start forming again, in a new round, if one of them loses its disk before they have formed. */
@@ -174,7 +176,17 @@ function identityToWire(identity: PeerIdentity): readonly unknown[] {
   const rounds = auto && [auto.round, auto.nextRound];
   const end = identity.logEnd && [identity.logEnd.term, identity.logEnd.index];
   // The optional fields are identified by position, so an absent one is sent as a placeholder if a later one follows.
-  const optional = [wireFloors, rounds, voters, quietMs, dialsFromMemory, end, replaces, runId];
+  const optional = [
+    wireFloors,
+    rounds,
+    voters,
+    quietMs,
+    dialsFromMemory,
+    end,
+    replaces,
+    runId,
+    identity.initialAuth,
+  ];
   const sent = optional.slice(0, optional.findLastIndex((field) => field !== undefined) + 1);
   const tailFields = [
     membersIndex,
@@ -199,6 +211,7 @@ function identityFromWire(fields: readonly unknown[]): PeerIdentity {
     logEnd = null,
     replaces = null,
     runId = null,
+    initialAuth,
   ] = fields.slice(5);
   return {
     clusterId: fields[0] === null ? null : text(fields[0], "the cluster id"),
@@ -218,6 +231,7 @@ function identityFromWire(fields: readonly unknown[]): PeerIdentity {
     ...(logEnd === null ? {} : { logEnd: logEndFromWire(logEnd) }),
     ...(replaces === null ? {} : { replaces: list(replaces, "the clusters").map((id) => text(id, "an id")) }),
     ...(runId === null ? {} : { runId: text(runId, "the run id") }),
+    ...(initialAuth === true ? { initialAuth } : {}),
   };
 }
 

@@ -18,6 +18,8 @@ export interface ClientOrigin {
   readonly isCertified: boolean;
   /** The common name of that certificate, or null if it has not exactly one. */
   readonly commonName: string | null;
+  /** Whether an embedded node has recognized that certificate as a member's (A13). */
+  readonly isMember: boolean;
 }
 
 export interface Relayed {
@@ -28,14 +30,14 @@ export interface Relayed {
 }
 
 export function encodeRelayed({ client, clusterId, serverId }: Relayed): string {
-  const { address, commonName, isCertified, port } = client;
-  return pack([clusterId, serverId, address, port, isCertified, commonName]).toString("base64");
+  const { address, commonName, isCertified, isMember, port } = client;
+  return pack([clusterId, serverId, address, port, isCertified, commonName, isMember]).toString("base64");
 }
 
 /** Returns null if the header is malformed (C6). Extra fields that a newer member may send are ignored. */
 export function decodeRelayed(header: string): Relayed | null {
   try {
-    const [clusterId, serverId, address, port, isCertified, name] = unpackArray(
+    const [clusterId, serverId, address, port, isCertified, name, isMember] = unpackArray(
       Buffer.from(header, "base64"),
     );
     const client = {
@@ -43,6 +45,7 @@ export function decodeRelayed(header: string): Relayed | null {
       port: count(port, "the port"),
       isCertified: isCertified === true,
       commonName: name === null ? null : text(name, "the common name"),
+      isMember: isMember === true,
     };
     return {
       clusterId: text(clusterId, "the cluster id"),

@@ -170,7 +170,9 @@ export class SimulatedCluster {
     // The driver parses the settings, so it needs the key too.
     if (this.settings.get(name)?.backupKeyFile !== undefined)
       for (const { disk } of [this.driver.machine, this.machine(name)]) mountKey(disk);
-    return this.product.parseNodeOptions(this.settings.get(name) ?? {}, {});
+    // The parser wants certificates beside `initialAuth`.
+    const { initialAuth, ...settings } = this.settings.get(name) ?? {};
+    return { ...this.product.parseNodeOptions(settings, {}), initialAuth: initialAuth === true };
   }
 
   /** Runs `act` in a process of its own on a stopped member's machine, as a command with that node's settings runs. */

@@ -1,7 +1,6 @@
 import type { Auth } from "@raftkv/client";
 import type { Argv } from "yargs";
-import { withClient } from "../../connect/cluster-request.js";
-import { keepSetupCurrent } from "../../setup/keep-current.js";
+import { markSetupFounded } from "../../setup/keep-current.js";
 import { findLogin } from "../../connect/login.js";
 import type { Chosen, Context } from "../../base/context.js";
 import { CliError, usageError } from "../../base/errors.js";
@@ -61,17 +60,13 @@ export function register(parser: Argv, chosen: Chosen): Argv {
             flagOption("first create the user root, who logs in with this client certificate"),
           )
           .example("$0 auth enable", "requires a user root with the role root")
-          .example("$0 auth enable --create-root", "with the client folder of root from `raftkv setup`"),
+          .example("$0 auth enable --create-root", "with a client certificate for root"),
       chosen.runs(async (context, argv) => {
         await withAuth(context, argv, async (auth, options) => {
           if (argv.createRoot) await createRoot(auth, options);
           await auth.enable({ ...options, force: argv.force });
         });
-        // This is the first command that a new cluster answers. The setup folders now switch to `join`, so that a
-        // reinstalled machine cannot form a second cluster.
-        await keepSetupCurrent(context, () =>
-          withClient(context, argv, (client, timeoutMs) => client.members.list({ timeoutMs })),
-        );
+        await markSetupFounded(context, argv);
         return sayStatus(context, argv.json, { enabled: true });
       }),
     )

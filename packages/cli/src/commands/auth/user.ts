@@ -2,6 +2,7 @@ import type { UserInfo } from "@raftkv/client";
 import type { Argv } from "yargs";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
 import { dataInput, findLogin, withoutPassword } from "../../connect/login.js";
+import { markSetupFounded } from "../../setup/keep-current.js";
 import type { Chosen, Context } from "../../base/context.js";
 import { usageError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
@@ -50,6 +51,7 @@ async function setPassword(context: Context, argv: PasswordArguments, isNew: boo
   await withAuth(context, argv, (auth, options) =>
     isNew ? auth.addUser(user, password, options) : auth.setPassword(user, password, options),
   );
+  if (isNew) await markSetupFounded(context, argv);
   const text = isNew ? `added user ${user}` : `${user} has ${noPassword ? "no" : "the new"} password`;
   return sayDone(context, argv.json, text, { user, hasPassword: !noPassword });
 }

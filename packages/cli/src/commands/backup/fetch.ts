@@ -37,8 +37,7 @@ export async function fetch(context: Context, argv: FetchArguments): Promise<Exi
       const done = await target.fill((write) =>
         node.fetchSnapshot(opened, work, (piece) => write(piece as Buffer)),
       );
-      // A restore must begin above all revisions in the location, or fencing tokens would repeat (B9). The file does
-      // not know those revisions, so the suggested command carries the difference.
+      // The file does not know the location's later revisions, so the suggested command carries the difference (B9).
       return { ...done, bumpRevision: node.revisionAfter(clusters) - done.revision };
     },
   );

@@ -12,12 +12,6 @@ import type { BackupArguments } from "../../input/backup-source.js";
 import { fileArgument } from "../../input/directory-argument.js";
 import { withNodeErrors } from "../../base/node-errors.js";
 
-/**
- * A restore raises the revision by this much, so that fencing tokens keep rising. It exceeds a month of writes at
- * 30,000 a second, and leaves room for 45,000 restores.
- */
-export const BUMP_REVISION = 100_000_000_000;
-
 type Members = readonly InitialMember[];
 type Overrides = Readonly<Record<"name" | "dataDir" | "initialCluster", string | undefined>>;
 
@@ -106,7 +100,6 @@ export async function restoreWithSettings(
   if (aside !== null) notes.push(`the earlier data of ${name} is kept in ${aside}`);
   if (formerCluster !== null && formerCluster !== about.clusterId)
     notes.push(`the backup is of cluster ${about.clusterId}, but ${name} last belonged to ${formerCluster}`);
-  notes.push(...tokenNotes(name, restored, restore.bumpRevision));
   notes.push(...omittedMembersNotes(name, members, initialCluster));
   return { restored, name, dataDir, members, notes };
 }
@@ -120,24 +113,6 @@ function votersNotes(members: Members, listedInSettings: Members, standbys: read
   if (!hasStandby && !mayHavePromotedStandby) return [];
   const learners = standbys.map((name) => `; ${name} stays a learner`).join("");
   return [`the voters are ${voters.join(", ")}${learners}`];
-}
-
-/** Warns if the new `revision` is too close to `formerRevision`, which the node had reached before the restore. */
-function tokenNotes(
-  name: string,
-  { formerRevision, revision }: { readonly formerRevision: number; readonly revision: number },
-  bumpRevision: number,
-): string[] {
-  // The node may have missed many of its cluster's last writes, so the new revision must be well above its old one. A
-  // tenth of the bump counts as enough.
-  const headroomMin = Math.min(bumpRevision, BUMP_REVISION) / 10;
-  const mayRepeatTokens = formerRevision > 0 && revision < formerRevision + headroomMin;
-  if (!mayRepeatTokens) return [];
-  const earlierBumps = Math.round(formerRevision / BUMP_REVISION);
-  return [
-    `${name} had reached revision ${formerRevision}, so fencing tokens may repeat. To keep them rising, ` +
-      `restore every member again with --bump-revision ${(earlierBumps + 1) * BUMP_REVISION}`,
-  ];
 }
 
 function omittedMembersNotes(name: string, members: Members, listedInSettings: Members): string[] {

@@ -13,8 +13,8 @@ export function restoreOptions<T>(parser: Argv<T>) {
     .option(
       "bump-revision",
       textOption(
-        "advance the revision by this amount, so that fencing tokens keep rising",
-        "0; 100000000000 with --config; from a location, beyond all its revisions",
+        "skip at least this many revisions; 0 skips none, so fencing tokens repeat",
+        "above all earlier tokens",
       ),
     )
     .option("mark-compacted", flagOption("make reads and watches of older revisions fail"))

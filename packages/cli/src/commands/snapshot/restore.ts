@@ -1,12 +1,5 @@
 // `snapshot restore` and `backup restore`. The source is a snapshot file or the location of a continuous backup. The
 // target is a node with a settings file (--config), one member given by flags (--name), or a whole local cluster.
-//
-// Fencing tokens are revisions, and the lost cluster may have given out higher ones than the backup holds. A restore
-// can therefore raise ("bump") the revision. Unless --bump-revision says how far, it is raised as follows:
-//
-//   from a location                above all revisions that the location holds
-//   from a file, with --config     by `BUMP_REVISION`
-//   from a file, without --config  not at all
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { resolve } from "node:path";
 import type { InitialMember, RestoreOptions, Restored } from "@raftkv/node";
@@ -40,7 +33,7 @@ import type { BackupArguments } from "../../input/backup-source.js";
 import { bytesProgress } from "../../output/progress-lines.js";
 import { addressOf } from "../../setup/machines.js";
 import { asDamageError } from "./inspect.js";
-import { BUMP_REVISION, beforeReplay, restoreWithSettings } from "./restore-node.js";
+import { beforeReplay, restoreWithSettings } from "./restore-node.js";
 
 export interface RestoreArguments extends BackupArguments, ReadPointArguments {
   readonly file: string;
@@ -242,13 +235,6 @@ function sameOptions({ at }: RestoreArguments): string {
   return at === undefined ? "the same backup and options" : `--at ${at} and the same other options`;
 }
 
-/** Returns how far to raise the revision. A bump of 0 is allowed only with --config, to turn off its default. */
-function bumpOf({ bumpRevision, config }: RestoreArguments): number {
-  if (bumpRevision !== undefined)
-    return wholeNumber("--bump-revision", bumpRevision, config === undefined ? 1 : 0);
-  return config === undefined ? 0 : BUMP_REVISION;
-}
-
 /** Opens the snapshot file, and runs `body` with the options that do not depend on the restore's target. */
 function withRestoreOptions<T>(
   context: Context,
@@ -256,12 +242,14 @@ function withRestoreOptions<T>(
   body: (options: Omit<RestoreOptions, keyof Placement>) => Promise<T>,
 ): Promise<T> {
   const { control, holdExpiry, markCompacted } = argv;
-  const requestedOptions = { bumpRevision: bumpOf(argv), control, holdExpiry, markCompacted };
+  const bumpRevision =
+    argv.bumpRevision === undefined ? undefined : wholeNumber("--bump-revision", argv.bumpRevision, 0);
+  const requestedOptions = { bumpRevision, control, holdExpiry, markCompacted };
   const source = { ...argv, location: argv.file };
   return withSnapshotOf(context, source, readPointOf(argv) || null, async (file, fetched) => {
     // `fetched` is null for a snapshot file. For a location, its `nextRevision` is above all revisions there.
     const options =
-      fetched === null || argv.bumpRevision !== undefined
+      fetched === null || bumpRevision !== undefined
         ? requestedOptions
         : { ...requestedOptions, bumpRevision: fetched.nextRevision - fetched.revision, markCompacted: true };
     const progress = bytesProgress(context, "restoring");
@@ -284,21 +272,6 @@ function withRestoreOptions<T>(
   });
 }
 
-/** Returns a warning that fencing tokens may be given out again, or null if a bump has provided against that. */
-function tokensNoteOf(context: Context, argv: RestoreArguments, revision: number): string | null {
-  // The default bump exceeds every revision in the location (B9). But an earlier restore got the same bump, and its
-  // cluster may have given out tokens without backing anything up.
-  const isAboveLocation = argv.bumpRevision === undefined && isLocation(context, argv.file);
-  if (isAboveLocation)
-    return `Fencing tokens go on above ${revision}. They repeat only if a cluster was restored from here before, and stored nothing here: then restore with --mark-compacted --bump-revision ${revision + BUMP_REVISION}.`;
-  if (bumpOf(argv) !== 0) return null;
-  return (
-    `Fencing tokens above ${revision} are given out again, so a lock's holder from before can outrank a new one. ` +
-    "A watcher of etcd's API may keep values that are gone, so restart all watchers and holders. " +
-    `To keep the tokens rising and end such watches, restore with --bump-revision ${BUMP_REVISION}, or more if the lost cluster came from a restore too.`
-  );
-}
-
 function report(
   context: Context,
   argv: RestoreArguments,
@@ -308,9 +281,7 @@ function report(
 ): void {
   const { about, floor, hash, index, keys, revision, source, stateHash } = restored;
   const { holdExpiry, json } = argv;
-  const tokensNote = tokensNoteOf(context, argv, revision);
   if (json) {
-    if (tokensNote !== null) context.err.write(`note: ${tokensNote}\n`);
     sayJson(context, {
       directory,
       fromCluster: about.clusterId,
@@ -333,7 +304,8 @@ function report(
     `The backup was saved at ${about.savedAt}. With these options, its fingerprint on every member is ${source}.`,
   );
   say(context, `It is a new cluster: members and clients of ${about.clusterId} will not recognize it.`);
-  if (tokensNote !== null) say(context, tokensNote);
+  if (Number(argv.bumpRevision) === 0) say(context, `Fencing tokens above ${revision} are given out again.`);
+  else say(context, "When it starts, its revision jumps above all earlier fencing tokens.");
   if (holdExpiry) say(context, "Nothing expires or is trimmed until: raftkv admin resume-expiry");
   say(context, nextStep);
 }

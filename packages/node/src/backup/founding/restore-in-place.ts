@@ -9,7 +9,7 @@ import { partOf } from "../../data-dir/move-aside.js";
 import type { NodeRecord, RestoredFrom } from "../../data-dir/node-record.js";
 import { stagedOf } from "../../data-dir/restored.js";
 import { FIRST_GROUP } from "../../group/open-group.js";
-import { changedHead, replayedDigest, sourceOf } from "../../group/snapshot/restored-head.js";
+import { changedHead, replayedDigest, originOf } from "../../group/snapshot/restored-head.js";
 import { standbysIn } from "../promise/record.js";
 
 /** While this folder exists, an empty node's store is a part of an unfinished restore (B11). */
@@ -59,10 +59,9 @@ export async function stage(
     const changed = await changedHead(head, { bumpRevision: revision - head.revision, markCompacted: true });
     await writer.finish(() => changed);
     await installSnapshot(directory);
-    // The founders compare this fingerprint, to check that all have restored the same state. Expiry is not suspended.
-    const source = sourceOf(replayedDigest(clusterId, head), changed, false);
+    const origin = originOf(replayedDigest(clusterId, head), changed, { isHeld: false, jumps: true });
     // Standbys are the permanent learners of the old cluster, not those that were about to get a vote (B15).
-    return { index: head.index, term: head.term, source, ...standbysIn(head, clusterId) };
+    return { ...origin, ...standbysIn(head, clusterId) };
   } catch (error) {
     await writer.abort();
     throw error;

@@ -8,12 +8,6 @@ import type { Period } from "../format/periods.js";
 import { namesIn } from "../location/location.js";
 import type { Location } from "../location/location.js";
 
-/**
- * A restored cluster's first revision is a multiple of this step, at least a tenth of a step above the highest revision
- * in the location (B9).
- */
-const REVISION_STEP = 100_000_000_000;
-
 export interface ClusterBackup {
   readonly clusterId: string;
   readonly snapshots: readonly Stored[];
@@ -74,12 +68,12 @@ export async function catalogOf(
   return ranked.sort((a, b) => a.lastMs - b.lastMs || a.follows.length - b.follows.length);
 }
 
-/** Returns the first revision of a restored cluster. It exceeds every fencing token of the clusters before it (B9). */
+/** Returns the first revision that is above `reached` and above all revisions in a location (B9). */
 export function revisionAfter(clusters: readonly ClusterBackup[], reached = 0): number {
   const highest = clusters
     .flatMap(({ logs, snapshots }) => [...logs, ...snapshots])
     .reduce((most, { revision }) => Math.max(most, revision), reached);
-  return (Math.floor(highest / REVISION_STEP + 0.1) + 1) * REVISION_STEP;
+  return highest + 1;
 }
 
 export function periodsText(clusters: readonly ClusterBackup[]): string {

@@ -3,6 +3,7 @@
 import { createHash } from "node:crypto";
 import { withExpiryHeld } from "@raftkv/fsm";
 import type { Checkpoint } from "@raftkv/store";
+import type { RestoredFrom } from "../../data-dir/node-record.js";
 import { ConfigurationError } from "../../settings/settings.js";
 import { FIRST_GROUP } from "../open-group.js";
 
@@ -15,9 +16,13 @@ const REVISION_MAX = 2 ** 52;
  */
 export async function changedHead(
   head: Checkpoint,
-  options: { readonly bumpRevision: number; readonly markCompacted: boolean; readonly holdExpiry?: boolean },
+  options: {
+    readonly bumpRevision?: number | undefined;
+    readonly markCompacted: boolean;
+    readonly holdExpiry?: boolean;
+  },
 ): Promise<Checkpoint> {
-  const { bumpRevision, holdExpiry, markCompacted } = options;
+  const { bumpRevision = 0, holdExpiry, markCompacted } = options;
   const revision = head.revision + bumpRevision;
   if (revision > REVISION_MAX)
     throw new ConfigurationError(
@@ -41,10 +46,15 @@ export function replayedDigest(clusterId: string, { index, term }: Checkpoint): 
 }
 
 /**
- * Returns `Restored.source`, the fingerprint by which founders check that they were restored alike. It covers the
- * restore options, because different options produce different replicas. `isHeld` means that expiry is suspended.
+ * Returns what a founder records of its restore. `source` is the fingerprint by which founders check that they were
+ * restored alike. It covers the options, because different options produce different replicas.
  */
-export function sourceOf(digest: Buffer, { floor, revision }: Checkpoint, isHeld: boolean): string {
-  const optionsText = `${revision} ${floor}${isHeld ? " held" : ""}`;
-  return createHash("sha256").update(digest).update(optionsText).digest("hex").slice(0, 32);
+export function originOf(
+  digest: Buffer,
+  { floor, index, revision, term }: Checkpoint,
+  { isHeld, jumps }: { readonly isHeld: boolean; readonly jumps: boolean },
+): RestoredFrom {
+  const optionsText = `${revision} ${floor}${isHeld ? " held" : ""}${jumps ? " jumps" : ""}`;
+  const source = createHash("sha256").update(digest).update(optionsText).digest("hex").slice(0, 32);
+  return { index, term, source, ...(jumps ? { jumpsFrom: revision } : {}) };
 }

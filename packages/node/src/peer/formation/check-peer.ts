@@ -18,6 +18,7 @@ interface OwnState extends Roster {
   readonly lostCluster: string | null;
   readonly wantedClusterId: string | null;
   readonly restoreCommand: string;
+  identity(): PeerIdentity;
 }
 
 export const NOT_THEIRS: PeerRefusal = {
@@ -75,7 +76,8 @@ export function afterLoss(clusterFile: string, { restoreCommand }: OwnState): st
 export function checkPeer(formation: OwnState, peer: PeerIdentity): PeerRefusal | null {
   const { record } = formation;
   const peerAsKnownHere = formation.members.find((member) => member.name === peer.name);
-  const wrongCluster = differentClusters(record, peer) ?? differentLists(record, peer);
+  const wrongCluster =
+    differentClusters(record, peer) ?? differentLists(record, peer) ?? differentAuth(formation, peer);
   if (wrongCluster !== null && record.replaces?.some((id) => id === peer.clusterId) === true) {
     const remedy = `stop ${peer.name}, and run \`raftkv recover --rejoin ${record.clusterId}\` with its settings`;
     return { code: "RECOVERED", message: `${wrongCluster}, which was recovered: ${remedy}` };
@@ -147,6 +149,15 @@ function differentLists(record: NodeRecord, peer: PeerIdentity): string | null {
     `all members need the same --initial-cluster; ${remedy}` +
     (isUnlisted ? `. If ${peer.name} is meant to join later, it will wait until the cluster has formed` : "")
   );
+}
+
+/** Returns a message if only one of two founders would turn authentication on, otherwise null (A12). */
+function differentAuth(formation: OwnState, peer: PeerIdentity): string | null {
+  const { clusterId, members, name, start } = formation.record;
+  const areFounders = start === "init" && members.some((member) => member.name === peer.name);
+  if (!areFounders || clusterId !== null || peer.clusterId !== null) return null;
+  if (formation.identity().initialAuth === peer.initialAuth) return null;
+  return `only one of ${name} and ${peer.name} has --initial-auth: all founders need it, or none`;
 }
 
 /** Addresses are left out, because a member may be known under several. */

@@ -3,6 +3,7 @@ import type { PeerIdentity } from "@raftkv/protocol";
 import { serverId } from "raft-ts";
 import type { Answered } from "../../group/members/view.js";
 import { restoreCommand } from "../../settings/backup-location.js";
+import { whyNotFound } from "../../settings/founding.js";
 import { formatHostPort } from "../../settings/host-port.js";
 import { clusterIdOf } from "../../data-dir/identity.js";
 import { hasHadCluster } from "../../data-dir/cluster-file.js";
@@ -33,6 +34,7 @@ export interface FormationContext extends RosterContext {
   readonly onFormed: () => void;
   /** Called before the cluster has formed, when the peers must hear this node's identity again. */
   readonly onIdentity: () => void;
+  readonly onFailed: (error: unknown) => void;
   readonly whyNotReplaced: WhyNotReplaced;
 }
 
@@ -284,7 +286,7 @@ export class Formation extends Roster {
     if (this.formed) return;
     const confirms = this.#founding === null ? lists(peer, this.record) : hasSameFounders(this.record, peer);
     if (confirms) this.#confirmedBy.add(peer.name);
-    this.#formWhenComplete({ hasPeerFormed: peer.clusterId === clusterIdOf(this.record) });
+    this.#formWhenComplete(peer.clusterId === clusterIdOf(this.record) ? peer : null);
   }
 
   /** Applies `checkPeer`, and then the rules of --auto for a peer that has no cluster. */
@@ -358,7 +360,7 @@ export class Formation extends Roster {
     if (clusterId === null && this.#founding !== null && peer.membersIndex === 0) {
       if (address === null && !this.#founding.trustsCaller(this.record, peer)) return;
       // Only a peer with --auto proves that all founders hold this list, and so cannot be part of another cluster (R31).
-      if (peer.auto !== undefined && hasSameFounders(this.record, peer)) this.#form();
+      if (peer.auto !== undefined && hasSameFounders(this.record, peer)) this.#form(peer);
       return;
     }
     // An initial member normally forms the cluster with the other initial members. If the cluster's membership has
@@ -398,14 +400,20 @@ export class Formation extends Roster {
     };
   }
 
-  #formWhenComplete({ hasPeerFormed = false } = {}): void {
+  /** @param formedPeer another founder that has formed the cluster already, if this node has met one. */
+  #formWhenComplete(formedPeer: PeerIdentity | null = null): void {
     // Callers cannot stop a cluster that another founder has formed with this node's confirmation.
-    const withoutCallers = hasPeerFormed ? { callers: [], isListening: false } : {};
-    if (waitOf({ ...this.#facts(), ...withoutCallers }).kind === "nothing") this.#form();
+    const withoutCallers = formedPeer === null ? {} : { callers: [], isListening: false };
+    if (waitOf({ ...this.#facts(), ...withoutCallers }).kind !== "nothing") return;
+    // Only now does a node with --auto know that it founds a cluster, and replaces no member of one.
+    const refusal = formedPeer === null && this.record.restored === null ? whyNotFound(this.#options) : null;
+    if (refusal === null) this.#form(formedPeer ?? this.identity());
+    else this.#context.onFailed(refusal);
   }
 
-  #form(): void {
-    this.save({ ...this.record, start: "init", clusterId: clusterIdOf(this.record) });
+  #form({ initialAuth }: PeerIdentity): void {
+    const clusterId = clusterIdOf(this.record);
+    this.save({ ...this.record, start: "init", clusterId, ...(initialAuth && { initialAuth }) });
     this.#context.onFormed();
   }
 }

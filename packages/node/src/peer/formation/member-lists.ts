@@ -55,6 +55,7 @@ export function withUncommitted(
 export function identityOf(record: NodeRecord, options: NodeOptions, logFormat: number): PeerIdentity {
   const { clusterId, members, membersIndex, name, restored, serverId } = record;
   const quietMs = quietMsOf(options);
+  const initialAuth = clusterId === null ? restored === null && options.initialAuth : record.initialAuth;
   return {
     clusterId,
     name,
@@ -67,6 +68,7 @@ export function identityOf(record: NodeRecord, options: NodeOptions, logFormat: 
     logFormat,
     ...(quietMs === 0 ? {} : { quietMs }),
     ...(record.replaces === undefined ? {} : { replaces: record.replaces }),
+    ...(initialAuth === true ? { initialAuth } : {}),
   };
 }
 

@@ -1,10 +1,10 @@
 import { expect } from "chai";
 import type { Checkpoint } from "@raftkv/store";
 import { failure } from "@raftkv/kit";
-import { changedHead, sourceOf } from "../../../dist/group/snapshot/restored-head.js";
+import { changedHead, originOf } from "../../../dist/group/snapshot/restored-head.js";
 
 // A snapshot's "head" is its checkpoint: the revision, the compaction floor and the state machine's tables.
-// `changedHead` adapts it for a restored cluster, and `sourceOf` is the fingerprint by which founders check that they
+// `changedHead` adapts it for a restored cluster, and `originOf` has the fingerprint by which founders check that they
 // were restored alike. `isHeld` means that expiry is suspended.
 
 const state = new Map(["sessions", "session-owners", "leases"].map((name) => [name, Buffer.alloc(0)]));
@@ -45,12 +45,14 @@ describe("changedHead (R23)", () => {
   });
 });
 
-describe("sourceOf", () => {
+describe("originOf", () => {
   it("tells apart the restores of one snapshot with different options", () => {
     const heads = [HEAD, { ...HEAD, floor: 4 }, { ...HEAD, revision: 11 }];
     const sources = heads.flatMap((head) =>
-      [true, false].map((isHeld) => sourceOf(Buffer.from("x"), head, isHeld)),
+      [true, false].flatMap((isHeld) =>
+        [true, false].map((jumps) => originOf(Buffer.from("x"), head, { isHeld, jumps }).source),
+      ),
     );
-    expect(new Set(sources).size).to.equal(6);
+    expect(new Set(sources).size).to.equal(12);
   });
 });

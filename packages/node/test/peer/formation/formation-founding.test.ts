@@ -47,6 +47,7 @@ describe("Formation", () => {
       onIdentity: () => events.push("identity"),
       onMembers() {},
       onRemoved() {},
+      onFailed: (error) => expect.fail(String(error)),
       whyNotReplaced: () => null,
     });
     closeWithTest(node.callers);

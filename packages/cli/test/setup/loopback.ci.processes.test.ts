@@ -48,13 +48,9 @@ describe("a cluster from raftkv setup, on loopback", () => {
     cwd = temporaryDirectory();
     ports = await freePorts(8);
     const next = await setup(`n1=${place(0)} n2=${place(1)} n3=${place(2)}`);
-    expect(next).to.have.length(5);
-    await follow(next.slice(0, -1));
+    expect(next).to.have.length(4);
+    await follow(next);
     await setup("client billing");
-    const { err } = await attempt("auth enable --create-root", client("billing"));
-    expect(err).to.contain("--create-root needs a client certificate with the common name root");
-    expect(await run("user list --json")).to.equal("[]\n");
-    await follow(next.slice(-1));
   });
 
   after(async () => {
@@ -63,13 +59,26 @@ describe("a cluster from raftkv setup, on loopback", () => {
     rmSync(cwd, { recursive: true });
   });
 
-  it("admits root, and other certificates only as their own users", async () => {
-    expect(await run("auth enable --create-root")).to.equal("authentication is on\n");
+  it("admits root from the start, and other certificates only as their own users (A12)", async () => {
     await run("kv put greeting hello");
+    for (const line of [
+      "kv get greeting",
+      "kv del greeting",
+      "snapshot save saved",
+      "auth enable --create-root",
+    ])
+      expect((await attempt(line, client("billing"))).err, line).to.contain("UNAUTHENTICATED");
+    const mayFound = () =>
+      !readFileSync(join(cwd, "raftkv-setup/nodes/n2/raftkv.yaml"), "utf8").includes("join: true");
+    expect(mayFound()).to.equal(true);
+    await until("health passes", async () => (await attempt("health")).code === 0);
+    expect(mayFound()).to.equal(false);
+    expect((await attempt("health")).err).to.equal("");
+    // Scripts from the guides of earlier releases have this step.
+    expect(await run("auth enable --create-root")).to.equal("authentication is on\n");
     await follow(await setup("client app"));
     expect(await run("auth whoami", client("app"))).to.equal("app\n");
     expect((await attempt("kv get greeting", client("app"))).err).to.contain("PERMISSION_DENIED");
-    expect((await attempt("kv get greeting", client("billing"))).err).to.contain("UNAUTHENTICATED");
   });
 
   it("serves etcdctl, which verifies the certificates with Go's library", async function () {

@@ -1,0 +1,200 @@
+// A new cluster serves nobody until it has its first entries. Each trial wipes all disks, starts the nodes, and cuts one
+// node's power when the leader has applied a given number of entries.
+import { byTier, codeOf, until } from "@raftkv/kit";
+import { pause, simulate } from "@raftkv/kit/sim";
+import type { SimulatedCluster } from "@raftkv/kit/sim";
+import { expect } from "chai";
+import { AUTO, SLOWLY, allVote, probe, restartEmpty } from "../support/auto-cluster.js";
+import { SHORT_PERIODS, backedUp, linesLike } from "../support/simulated-backup.js";
+import { asProtocol } from "../support/simulated.js";
+
+const CLOSELY = { everyMs: 0.1, limitMs: 60_000 };
+const ANONYMOUS_REQUESTS = [
+  ["GET /kv/?prefix"],
+  ["GET /kv/?prefix&consistency=serializable"],
+  ["PUT /kv/key", "value"],
+  ["GET /v1/snapshot"],
+  ["POST /v3/kv/range", '{"key":"a2V5","serializable":true}'],
+  ["POST /v3/kv/put", '{"key":"a2V5"}'],
+  ["POST /v3/auth/role/add", '{"name":"mine"}'],
+  ["POST /v3/cluster/member/add", '{"peerURLs":["http://10.9.9.9:1"],"isLearner":true}'],
+] as const;
+
+function configureAll(cluster: SimulatedCluster, initialAuth: boolean): void {
+  for (const name of cluster.names) cluster.configure(name, { initialAuth });
+}
+
+function firstLeader(cluster: SimulatedCluster): Promise<string> {
+  const leader = async () => (await cluster.statuses()).find(({ role }) => role === "leader")?.name ?? null;
+  return until("a node leads", leader, { ...CLOSELY, everyMs: 0.5 });
+}
+
+/** Cuts the power of the leader or of another node, once the leader has applied `index`. Returns that node. */
+async function cutPowerAt(cluster: SimulatedCluster, leader: string, index: number, isLeader: boolean) {
+  await until("it is applied", async () => (await cluster.status(leader)).appliedIndex >= index, CLOSELY);
+  const victim = isLeader ? leader : (cluster.others(leader)[0] ?? leader);
+  cluster.machine(victim).losePower();
+  return victim;
+}
+
+/** Sends all kinds of request to all nodes without a login. The returned function ends that, and lists the served ones. */
+function keepAsking(cluster: SimulatedCluster): () => Promise<string[]> {
+  const served = new Set<string>();
+  let isOver = false;
+  const repeat = async (what: string, isServed: () => Promise<boolean>): Promise<void> => {
+    for (let pauseMs = 0.5; !isOver; pauseMs *= 1.5) {
+      // A machine without power never answers, so nobody waits for that.
+      isServed().then(
+        (isIt) => isIt && served.add(what),
+        () => undefined,
+      );
+      await pause(Math.min(pauseMs, 300));
+    }
+  };
+  const loops = cluster.names.flatMap((name) => [
+    ...ANONYMOUS_REQUESTS.map(([line, body]) =>
+      repeat(line, async () => (await cluster.request(name, line, {}, body)).status < 300),
+    ),
+    repeat("a native put", async () => {
+      const client = await cluster.connect({
+        endpoints: [cluster.endpoint(name)],
+        sessions: false,
+        timeoutMs: 300,
+      });
+      return Boolean(await client.put("key", "value").finally(() => client.close()));
+    }),
+  ]);
+  return async () => {
+    isOver = true;
+    await Promise.all([...loops, pause(500)]);
+    return [...served];
+  };
+}
+
+async function usersAt(cluster: SimulatedCluster, name: string): Promise<unknown> {
+  await until(
+    `${name} is ready`,
+    async () => (await probe(cluster, name, "/ready")).startsWith("200"),
+    SLOWLY,
+  );
+  return cluster.inNode(name, (_node, service) => {
+    const users = service.data()?.machine.users;
+    const all = [...(users?.all() ?? [])].map(({ name: user, roles, secret }) => [
+      user,
+      roles,
+      secret.hash.length,
+    ]);
+    return JSON.parse(JSON.stringify({ enabled: users?.enabled, all })) as unknown;
+  });
+}
+
+const CLOSED = { enabled: true, all: [["root", ["root"], 0]] };
+const OPEN = { enabled: false, all: [] };
+
+describe("a cluster that is founded with --initial-auth (A12)", () => {
+  it("would serve every kind of request that these tests send, if it were open", () =>
+    simulate({ nodes: 1 }, async (cluster) => {
+      const stop = keepAsking(cluster);
+      await pause(200);
+      expect(await stop()).to.have.members([...ANONYMOUS_REQUESTS.map(([line]) => line), "a native put"]);
+    }));
+
+  const shapes = [
+    { what: "its leader", nodes: 3, witnesses: 0, isLeader: true },
+    { what: "a follower", nodes: 3, witnesses: 0, isLeader: false },
+    { what: "its only node", nodes: 1, witnesses: 0, isLeader: true },
+    { what: "its leader, beside a witness", nodes: 3, witnesses: 1, isLeader: true },
+  ];
+  for (const { isLeader, nodes, what, witnesses } of shapes)
+    it(`serves no request before it has its users, at whichever entry it loses ${what}`, () =>
+      simulate({ nodes, witnesses }, async (cluster) => {
+        configureAll(cluster, true);
+        const withData = cluster.names.slice(0, nodes - witnesses);
+        for (let index = 0; index <= 5; index += 1) {
+          restartEmpty(cluster, ...cluster.names);
+          const leader = await firstLeader(cluster);
+          const stop = keepAsking(cluster);
+          const victim = await cutPowerAt(cluster, leader, index, isLeader);
+          // Three full members go on without the victim.
+          if (withData.length === 3)
+            for (const name of cluster.others(victim))
+              expect(await usersAt(cluster, name)).to.deep.equal(CLOSED);
+          await cluster.start();
+          for (const name of withData) expect(await usersAt(cluster, name)).to.deep.equal(CLOSED);
+          expect(await stop(), `at index ${index}`).to.deep.equal([]);
+        }
+      }));
+
+  it("is not founded until all founders agree", () =>
+    simulate({ nodes: 3 }, async (cluster) => {
+      cluster.configure("n2", { initialAuth: true });
+      restartEmpty(cluster, ...cluster.names);
+      await pause(10_000);
+      expect((await cluster.statuses()).map(({ clusterId }) => clusterId)).to.deep.equal([null, null, null]);
+      expect(linesLike(cluster, /only one of n\d and n\d has --initial-auth/)).to.be.above(0);
+      configureAll(cluster, true);
+      for (const name of ["n1", "n3"]) await cluster.stop(name);
+      await cluster.start();
+      expect(await usersAt(cluster, "n1")).to.deep.equal(CLOSED);
+    }));
+
+  it("stays open after `auth disable`, through restarts and the replacement of a member", () =>
+    simulate({ nodes: 3, settings: { ...AUTO, initialAuth: true } }, async (cluster) => {
+      await allVote(cluster);
+      await asProtocol(cluster, "n1", (connection, { auth }) =>
+        connection.as(auth.own).changeAuth({ kind: "disable" }),
+      );
+      for (const name of cluster.names) cluster.machine(name).losePower();
+      await cluster.start();
+      restartEmpty(cluster, "n2");
+      await allVote(cluster);
+      for (const name of cluster.names)
+        expect(await usersAt(cluster, name)).to.deep.equal({ ...CLOSED, enabled: false });
+    }));
+});
+
+describe("a cluster that was founded without --initial-auth (A12)", () => {
+  it("stays open, although it is empty, when its nodes get the setting and one is replaced", () =>
+    simulate({ nodes: 3, settings: AUTO }, async (cluster) => {
+      configureAll(cluster, true);
+      for (const name of cluster.names) cluster.kill(name);
+      await cluster.start();
+      restartEmpty(cluster, "n2");
+      await allVote(cluster);
+      const client = await cluster.connect();
+      await client.members.transferLeadership({ to: "n2" });
+      await client.close();
+      await cluster.settled();
+      for (const name of cluster.names) expect(await usersAt(cluster, name)).to.deep.equal(OPEN);
+    }));
+});
+
+describe("a cluster that is restored from one backup again and again (B9)", () => {
+  const settings = { ...SHORT_PERIODS, ...AUTO, autoRestore: true };
+
+  it("gives out no revision twice, at whichever entry it loses its leader, and stays open as it was", () =>
+    simulate({ nodes: 3, settings }, async (cluster) => {
+      const first = await cluster.connect();
+      const { revision: kept } = await first.put("kept", "value");
+      await backedUp(cluster);
+      const { appliedIndex } = await cluster.settled();
+      // No later write reaches the backup, so no restore can know of it.
+      cluster.backup.bucket.impair({ kind: "fails", hits: ({ kind }) => kind === "put" });
+      let { revision: highest } = await first.put("lost", "value");
+      await first.close();
+      configureAll(cluster, true);
+      for (let step = 0; step < byTier(4, 8); step += 1) {
+        restartEmpty(cluster, ...cluster.names);
+        const leader = await firstLeader(cluster);
+        const client = await cluster.connect({ sessions: false, timeoutMs: 60_000 });
+        const early = client.put("early", "value").catch(() => null);
+        await cutPowerAt(cluster, leader, appliedIndex + step, true);
+        await cluster.start();
+        const revisions = [(await early)?.revision ?? Infinity, (await client.put("late", "value")).revision];
+        expect(Math.min(...revisions), `at step ${step}`).to.be.above(highest);
+        expect(await codeOf(client.get("kept", { revision: kept + 1 }))).to.equal("COMPACTED");
+        highest = (await client.put("last", "value")).revision;
+        await client.close();
+      }
+    }));
+});
