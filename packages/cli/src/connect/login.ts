@@ -113,11 +113,6 @@ export function dataInput(argv: LoginArguments, context: Context): Readable {
   );
 }
 
-export function headersOf(login: Login | null): Record<string, string> {
-  if (login === null) return {};
-  return { authorization: `Basic ${Buffer.from(`${login.user}:${login.password}`).toString("base64")}` };
-}
-
 /** Appends advice on how to log in from the command line to an UNAUTHENTICATED message. */
 export function withLoginHint(code: string, message: string): string {
   return code === "UNAUTHENTICATED" ? `${message}; log in with --user, or RAFTKV_USER` : message;

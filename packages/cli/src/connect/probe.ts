@@ -2,7 +2,6 @@
 import type { IncomingMessage } from "node:http";
 import type { NodeStatus } from "@raftkv/node";
 import { splitAddress } from "../base/address.js";
-import { headersOf } from "./login.js";
 import type { Login } from "./login.js";
 import { NAMES } from "./names.js";
 import { RelayRefused, requestAlong } from "./route.js";
@@ -56,7 +55,7 @@ export async function httpRequest(
   }, timeoutMs);
   question.signal?.addEventListener("abort", () => cancellation.abort());
   try {
-    const response = await requestAlong(route, tls, { method, path, headers: headersOf(login), signal });
+    const response = await requestAlong(route, tls, { method, path, login, signal });
     const chunks: Buffer[] = [];
     let bytes = 0;
     for await (const chunk of response as AsyncIterable<Buffer>) {

@@ -1,6 +1,7 @@
 import type { ClientRequest, IncomingMessage, RequestOptions } from "node:http";
 import { request as requestInClear } from "node:http";
 import { splitAddress } from "../base/address.js";
+import type { Login } from "./login.js";
 import { NAMES } from "./names.js";
 import { requestOver } from "./tls.js";
 import type { Tls } from "./tls.js";
@@ -23,12 +24,26 @@ export class RelayRefused extends Error {
   }
 }
 
+interface Page extends Pick<RequestOptions, "method" | "path"> {
+  readonly login?: Login | null;
+  readonly signal: AbortSignal;
+}
+
 /** Sends a request without a body, on a connection of its own, because a pooled one could outlive the command. */
 export async function requestAlong(
   { address, member }: Route,
   tls: Tls | null,
-  { signal, ...page }: Pick<RequestOptions, "headers" | "method" | "path"> & { readonly signal: AbortSignal },
+  { login = null, signal, ...target }: Page,
 ): Promise<IncomingMessage> {
+  // A password goes unencrypted only to an address that has answered unencrypted, as a relay has by its upgrade. A node
+  // with TLS closes the connection, and a proxy with TLS redirects or answers with 400.
+  if (login !== null && tls === null && member === undefined) {
+    const answer = await requestAlong({ address }, null, { path: "/health", signal });
+    const { statusCode = 0 } = answer;
+    if (statusCode >= 300 && statusCode <= 400) return answer;
+    answer.destroy();
+  }
+  const page = { ...target, auth: login && `${login.user}:${login.password}` };
   const parts = splitAddress(address);
   if (parts === null) throw new Error(`${address} is not HOST:PORT`);
   const start = await requestOver(tls);

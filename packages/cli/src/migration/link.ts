@@ -189,9 +189,16 @@ export class Link {
       lookup: NAMES.lookup,
     });
     this.#client = client;
+    const probe = { key: this.range.key, count_only: true, serializable: true };
+    // A password goes unencrypted only to an address that has answered unencrypted.
+    if (tls === null && (await this.#options.user()) !== null)
+      await client
+        .call(KV.Range, probe, { signal: AbortSignal.timeout(SMALL_CALL_MS) })
+        .catch((error: unknown) => {
+          if (!isEtcdError(error, "user name is empty")) throw error;
+        });
     const metadata = { hasleader: "true", ...(await this.#tokenOf(client)) };
     const signal = AbortSignal.timeout(SMALL_CALL_MS);
-    const probe = { key: this.range.key, count_only: true, serializable: true };
     const { header } = await client.call(KV.Range, probe, { metadata, signal });
     this.#clusterId ??= header?.cluster_id ?? 0;
     if (header?.cluster_id !== this.#clusterId)

@@ -18,7 +18,7 @@ import { downloadProgress } from "../../output/progress-lines.js";
 import { resumed } from "./resumed.js";
 import type { AskAgain } from "./resumed.js";
 import { snapshotTarget } from "./target.js";
-import { findLogin, headersOf, withLoginHint } from "../../connect/login.js";
+import { findLogin, withLoginHint } from "../../connect/login.js";
 import type { Login, LoginArguments } from "../../connect/login.js";
 import { findTls, whyNoAnswer, whyNoTls } from "../../connect/tls.js";
 import type { Tls, TlsArguments } from "../../connect/tls.js";
@@ -120,8 +120,9 @@ function askAgainAlong(route: Route, { login, timeoutMs, tls }: Access): AskAgai
   return async (path) => {
     const timeLimit = new AbortController();
     const timer = setTimeout(() => timeLimit.abort(), timeoutMs);
-    const request = { path, headers: headersOf(login), signal: timeLimit.signal };
-    return requestAlong(route, tls, request).finally(() => clearTimeout(timer));
+    return requestAlong(route, tls, { path, login, signal: timeLimit.signal }).finally(() =>
+      clearTimeout(timer),
+    );
   };
 }
 
@@ -134,9 +135,8 @@ async function ask(
   const timeLimit = new AbortController();
   const timer = setTimeout(() => timeLimit.abort(), timeoutMs);
   const path = `/v1/snapshot?consistency=${consistency}&stamps=true&bandwidth=auto&resumable=true`;
-  const request = { path, headers: headersOf(login) };
   try {
-    const response = await requestAlong(route, tls, { ...request, signal: timeLimit.signal });
+    const response = await requestAlong(route, tls, { path, login, signal: timeLimit.signal });
     return response.statusCode === 200 ? response : await refusalReason(response);
   } catch (error) {
     if (error instanceof CliError) throw error;
