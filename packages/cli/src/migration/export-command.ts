@@ -25,7 +25,7 @@ import { withSides } from "./sides.js";
 import type { Sides } from "./sides.js";
 import { stepsFrom } from "./steps.js";
 import { repeat } from "./tasks.js";
-import { lostProtection } from "./users.js";
+import { requireProtection } from "./users.js";
 
 type Arguments = ClusterOptions & ToEtcdArguments;
 
@@ -43,6 +43,7 @@ async function copyOnce(
 ): Promise<void> {
   const { client, cluster, etcd, span, warn } = parts;
   await parts.connect();
+  if (!argv.yes) await requireProtection(cluster, etcd);
   const revision = await cluster.revision();
   const timeoutMs = RETRY_FOR_MS;
   const beganMs = performance.now();
@@ -61,8 +62,6 @@ async function copyOnce(
   if (plan.keys === 0)
     throw usageError("the cluster has no such keys, so etcd stays as it is; a prefix needs --prefix");
   if (!argv.replace) refuseDeletions(plan);
-  const protectionWarning = await lostProtection(cluster, etcd);
-  if (protectionWarning !== null) warn(protectionWarning);
   if (streams.length > 0) warn(`left out ${counted(streams.length, "stream")}, which etcd cannot hold`);
 
   const leases = new Leases({

@@ -20,7 +20,7 @@ import type { FromEtcdArguments } from "./options.js";
 import { withSides } from "./sides.js";
 import type { Sides } from "./sides.js";
 import { ImportState, Stop } from "./state.js";
-import { copyUsers, lostProtection } from "./users.js";
+import { copyUsers, requireProtection } from "./users.js";
 
 type Arguments = ClusterOptions & FromEtcdArguments;
 
@@ -61,9 +61,10 @@ export async function importFromEtcd(context: Context, argv: Arguments): Promise
 }
 
 /** Checks both sides before any key is changed. @throws {CliError} if the import cannot proceed. */
-async function prepareImport(parts: Parts, { replace, withUsers }: Arguments): Promise<void> {
+async function prepareImport(parts: Parts, { replace, withUsers, yes }: Arguments): Promise<void> {
   const { cluster, etcd, prefix, state, warn } = parts;
   await parts.connect();
+  if (!yes) await requireProtection(etcd, cluster);
   const importIdentity = `${etcd.clusterId} ${cluster.clusterId} ${prefix?.toString("hex") ?? ""}`;
   const where = prefix === null ? "" : ` below ${quoted(prefix)}`;
   // `state.sides` is empty in the first run. A resumed run must be for the same two clusters and prefix.
@@ -87,11 +88,6 @@ async function prepareImport(parts: Parts, { replace, withUsers }: Arguments): P
   if ((await countKeys(etcd)) === 0) {
     const hint = prefix === null ? "" : ": check --from-prefix, and whether it begins with a /";
     warn(`etcd has no keys${where}${hint}`);
-  }
-  const protectionWarning = await lostProtection(etcd, cluster);
-  if (protectionWarning !== null) {
-    const firstStep = withUsers ? "Set the passwords" : "Copy etcd's users and roles with --with-users";
-    warn(`${protectionWarning}. ${firstStep}, and run \`raftkv auth enable\``);
   }
 }
 

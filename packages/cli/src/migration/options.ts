@@ -24,6 +24,7 @@ export interface FromEtcdArguments {
   readonly fromPrefix: string | undefined;
   readonly follow: boolean;
   readonly replace: boolean;
+  readonly yes: boolean;
   readonly bumpRevision: string | undefined;
   readonly fromCacert: string | undefined;
   readonly fromCert: string | undefined;
@@ -45,6 +46,7 @@ export function fromEtcdOptions<T>(parser: Argv<T>) {
     )
     .option("with-users", flagOption("copy etcd's roles, grants and users too, without passwords"))
     .option("replace", flagOption("allow a cluster that has keys, and delete the keys that are not in etcd"))
+    .option("yes", flagOption("copy protected keys into a cluster without authentication"))
     .option(
       "bump-revision",
       textOption("how far above etcd's revision the cluster starts", `${BUMP_REVISION}; none for a file`),
@@ -95,12 +97,14 @@ export interface ToEtcdArguments extends Record<
   string | undefined
 > {
   readonly replace: boolean;
+  readonly yes: boolean;
 }
 
 export function toEtcdOptions<T>(parser: Argv<T>) {
   return parser
     .option("to-etcd", textOption("copy the keys, leases and times to live to the etcd at HOST:PORT,…"))
     .option("replace", flagOption("delete etcd's keys in the range that the cluster does not have"))
+    .option("yes", flagOption("copy protected keys into an etcd without authentication"))
     .option("to-cacert", textOption("use TLS for etcd and trust the CA in this PEM file"))
     .option("to-cert", textOption("the client certificate for etcd (PEM)"))
     .option("to-key", textOption("the certificate's private key (PEM)"))

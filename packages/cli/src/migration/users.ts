@@ -1,17 +1,18 @@
 import { Auth } from "@raftkv/etcd";
 import type { Permission } from "@raftkv/etcd";
+import { usageError } from "../base/errors.js";
 import { isEtcdError } from "./link.js";
 import type { Link } from "./link.js";
 import type { ImportState } from "./state.js";
 
-/** Returns a warning if the target lets in clients that the source keeps out, and otherwise null. */
-export async function lostProtection(source: Link, target: Link): Promise<string | null> {
-  if (await hasUsers(target)) return null;
-  const open = "any client that can connect may read and write every key there";
-  if (await hasUsers(source))
-    return `${source.name} has authentication, but ${target.name} has none: ${open}`;
-  if (!source.hasCertificate || target.hasCertificate) return null;
-  return `${source.name} is used with a client certificate, but ${target.name} needs none, and no login: ${open}`;
+/** @throws {CliError} NOT_CONFIRMED if the target lets in clients that the source keeps out. */
+export async function requireProtection(source: Link, target: Link): Promise<void> {
+  if (await hasUsers(target)) return;
+  const hasLogin = await hasUsers(source);
+  if (!hasLogin && (!source.hasCertificate || target.hasCertificate)) return;
+  const finding = `${source.name} ${hasLogin ? "has authentication" : "is used with a client certificate"}, but any client that can connect to ${target.name} may read and write every key`;
+  const advice = "enable authentication there first, or add --yes to copy the keys anyway";
+  throw usageError(`nothing was copied: ${finding}; ${advice}`, "NOT_CONFIRMED");
 }
 
 /**

@@ -177,9 +177,12 @@ describe("import --from-etcd", () => {
       await etcd.call(Auth.AuthEnable, {});
       const refused = await raftkv(importFrom(etcd.endpoint));
       expect(refused.err).to.match(/--from-user must name .*\(ETCD_REFUSED\)/);
-      const { code, err } = await raftkv(importFrom(`http://${etcd.endpoint}`, "--from-user", "root"), {
-        env: { RAFTKV_FROM_PASSWORD: "a:b" },
-      });
+      const { code, err } = await raftkv(
+        importFrom(`http://${etcd.endpoint}`, "--from-user", "root", "--yes"),
+        {
+          env: { RAFTKV_FROM_PASSWORD: "a:b" },
+        },
+      );
       expect(code, err).to.equal(0);
       expect(await target.contents()).to.deep.equal(contents);
     } finally {

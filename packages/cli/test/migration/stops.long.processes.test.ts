@@ -136,7 +136,7 @@ describe("import --from-etcd beside a real etcd (E8)", () => {
     expect(await codeOf(client.get("a", { revision: 501 }))).to.equal("COMPACTED");
   });
 
-  it("--with-users copies users but grants no conflicting role, and warns that authentication is off", async () => {
+  it("--with-users copies users but grants no conflicting role", async () => {
     const { cluster, etcd, run } = await startMove();
     const readWrite = 2;
     const perm = { permType: readWrite, key: Buffer.from("app/"), range_end: Buffer.from("app0") };
@@ -152,12 +152,10 @@ describe("import --from-etcd beside a real etcd (E8)", () => {
     await cluster.call(Auth.RoleAdd, { name: "clash" });
 
     expect((await run("import --from-etcd ETCD")).said).to.match(/--from-user must name .*\(ETCD_REFUSED\)/);
-    const { said } = await run("import --from-etcd ETCD --from-user root --with-users", {
+    const { said } = await run("import --from-etcd ETCD --from-user root --with-users --yes", {
       RAFTKV_FROM_PASSWORD: "pw",
     });
-    expect(said).to.match(
-      /role "clash" differs.*passwd.*"app", "clash", "root".*etcd has authentication.*imported 1 key/s,
-    );
+    expect(said).to.match(/role "clash" differs.*passwd.*"app", "clash", "root".*imported 1 key/s);
     expect((await cluster.call(Auth.RoleGet, { role: "app" })).perm).to.deep.equal([perm]);
     expect((await cluster.call(Auth.UserGet, { name: "clash" })).roles).to.deep.equal([]);
 
