@@ -9,6 +9,8 @@ import { runningNodes } from "../cluster-dir/running.js";
 import { usageError } from "../base/errors.js";
 import { CLIENT_DIR, clientFile, readEndpoints } from "./client-folder.js";
 
+const VARIABLES = ["RAFTKV_ENDPOINTS", CLIENT_DIR];
+
 /** A node to connect to. The name is known if the address came from a cluster file. */
 export interface Endpoint {
   readonly address: string;
@@ -44,7 +46,7 @@ function localCluster(
   env: Readonly<Record<string, string | undefined>>,
   folder: string,
 ): string | null {
-  const hasVariable = ["RAFTKV_ENDPOINTS", CLIENT_DIR].some((name) => (env[name]?.trim() ?? "") !== "");
+  const hasVariable = VARIABLES.some((name) => env[name] !== undefined);
   return option === undefined && !hasVariable ? findCluster(folder) : null;
 }
 
@@ -57,11 +59,11 @@ export function namedCluster(
   { clusterId }: ClusterIdArgument,
   env: Readonly<Record<string, string | undefined>>,
 ): string | null {
-  const text = clusterId === undefined ? (env["RAFTKV_CLUSTER_ID"] ?? "") : unescapeText(clusterId);
-  const id = text.trim().replace(/^(["'])(.*)\1$/, "$2");
-  if (id !== "") return id.toLowerCase();
-  if (clusterId === undefined) return null;
-  throw usageError("--cluster-id is empty, but must be the clusterId that `raftkv status --json` shows");
+  const text = clusterId === undefined ? env["RAFTKV_CLUSTER_ID"] : unescapeText(clusterId);
+  const id = text?.trim().replace(/^(["'])(.*)\1$/, "$2");
+  if (id !== "") return id?.toLowerCase() ?? null;
+  const setting = clusterId === undefined ? "RAFTKV_CLUSTER_ID" : "--cluster-id";
+  throw usageError(`${setting} is empty, but must be the clusterId that \`raftkv status --json\` shows`);
 }
 
 /**
@@ -92,8 +94,11 @@ export function findEndpoints(
   folder: string,
 ): readonly Endpoint[] {
   if (option !== undefined) return parseEndpoints("--endpoints", unescapeText(option));
+  // A script's unset variable must not send the command to another cluster.
+  const empty = VARIABLES.find((name) => env[name]?.trim() === "");
+  if (empty !== undefined) throw usageError(`${empty} is empty: give it a value, or unset it`);
   const variable = env["RAFTKV_ENDPOINTS"];
-  if (variable !== undefined && variable.trim() !== "") return parseEndpoints("RAFTKV_ENDPOINTS", variable);
+  if (variable !== undefined) return parseEndpoints("RAFTKV_ENDPOINTS", variable);
   const file = clientFile({ cwd: folder, env }, "endpoints");
   if (file !== null) return parseEndpoints(file, readEndpoints(file));
   const directory = localCluster(option, env, folder);

@@ -1,4 +1,4 @@
-// A variable that is empty or misspelt has no effect, so a command may reach another cluster than the user meant.
+// A variable that is misspelt has no effect, so a command may reach another cluster than the user meant.
 import { mistakenName } from "@raftkv/client/internal/names";
 import type { Context } from "../base/context.js";
 
@@ -16,10 +16,7 @@ export function ignoredVariables(env: Context["env"], given: ReadonlyMap<string,
     const [, head = "", rest = ""] = /^(raft_?kv|[^_]+)_?(.+)/i.exec(variable) ?? [];
     if (mistakenName(head, ["RAFTKV", "RAFT"]) === null) return [];
     const meant = FOR_ENDPOINTS.test(rest) ? "ENDPOINTS" : mistakenName(rest, NAMES);
-    if (meant === null || !isOpen(meant)) return [];
-    if (variable !== `RAFTKV_${meant}`) return `${variable} has no effect: did you mean RAFTKV_${meant}?`;
-    if (meant === "CLUSTER_ID") return `${variable} is empty, so it has no effect`;
-    const isLocal = /ENDPOINTS|CLIENT_DIR/.test(meant) && isOpen("ENDPOINTS") && isOpen("CLIENT_DIR");
-    return isLocal ? `${variable} is empty, so the command looks for a local cluster` : [];
+    if (meant === null || !isOpen(meant) || variable === `RAFTKV_${meant}`) return [];
+    return `${variable} has no effect: did you mean RAFTKV_${meant}?`;
   });
 }

@@ -34,6 +34,27 @@ describe("commands in the folder of a stopped local cluster, while a running clu
     expect(readdirSync(cwd())).to.deep.equal([".raftkv"]);
   });
 
+  for (const [name, flag] of [
+    ["RAFTKV_ENDPOINTS", "--endpoints"],
+    ["RAFTKV_CLIENT_DIR", "--endpoints"],
+    ["RAFTKV_CLUSTER_ID", "--cluster-id"],
+  ] as const)
+    it(`an empty ${name} is a usage error, unless ${flag} overrides it`, async () => {
+      const [row] = JSON.parse((await there("status --json")).out.toString()) as { clusterId: string }[];
+      makeCluster(row?.clusterId ?? "");
+      const run = (line: string, env: Record<string, string>) => raftkv(line.split(" "), { cwd: cwd(), env });
+      const lines = ["kv put e 1", "status", "health", "top", "snapshot save e", "admin checkpoint", "bench"];
+      for (const line of [...lines, "config watch a -- true", "config run a -- true", "register a b"])
+        for (const env of [{ [name]: "" }, { RAFTKV_ENDPOINTS: other.endpoint, [name]: " " }]) {
+          const { code, err } = await run(line, env);
+          expect(err, line).to.contain(`${name} is empty`);
+          expect(code, line).to.equal(2);
+        }
+      expect((await there("kv get e")).code).to.equal(1);
+      const value = flag === "--endpoints" ? other.endpoint : row?.clusterId;
+      expect(await run(`kv put o 1 ${flag} ${value}`, { [name]: "" })).to.include({ code: 0, err: "" });
+    });
+
   it("put and snapshot save succeed if the cluster ids are equal", async () => {
     const [row] = JSON.parse((await there("status --json")).out.toString()) as { clusterId: string }[];
     makeCluster(row?.clusterId ?? "");

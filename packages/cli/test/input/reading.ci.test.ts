@@ -242,8 +242,6 @@ describe("the reading of a command line", () => {
     expect(await warnings("health --endpoints u:secret@a:1 --endpoints b:2")).not.to.contain("secret");
     expect(await warnings("kv put k v --ttl 1s --ttl 2s")).to.contain("only the last --ttl counts");
     expect(await warnings("kv range k \u00a0")).to.contain("U+00A0");
-    for (const name of ["RAFTKV_ENDPOINTS", "RAFTKV_CLIENT_DIR", "RAFTKV_CLUSTER_ID"])
-      expect(await warnings("health", { [name]: "" })).to.contain(`${name} is empty`);
     for (const name of [
       "RAFTKV_ENDPOINT",
       "RAFT_KV_ENDPOINTS",
