@@ -23,6 +23,30 @@ describe("a deletion", () => {
       expect(await run("kv del b")).to.include({ code: 0, err: "" });
     });
 
+  for (const [line, input] of [
+    ["kv del  --prefix", ""],
+    ["kv del  --from-key", ""],
+    ["kv del  z", ""],
+    ["kv del  --prefix --in-steps --key-encoding hex", ""],
+    ["kv txn", '\ndel "" --prefix'],
+    ["kv txn", '{"then":[{"op":"txn","then":[{"op":"del","start":""}]}]}'],
+    ["kv revert  --prefix --from-revision 1", ""],
+  ] as const)
+    it(`from the empty key by \`${line}\` ${input.trim()} needs --yes`, async () => {
+      await run("kv put b kept");
+      const { code, err } = await run(line, input);
+      expect(err).to.match(/--yes .*\(NOT_CONFIRMED\)/);
+      expect([code, (await run("kv get b")).code]).to.deep.equal([2, 0]);
+      expect([(await run(`${line} --yes`, input)).code, (await run("kv get b")).code]).to.deep.equal([0, 1]);
+    });
+
+  it("of all keys by a revert is previewed without --yes, with a command that has it", async () => {
+    await run("kv put b kept");
+    const { code, err } = await run("kv revert  --prefix --from-revision 1 --dry-run");
+    expect(err).to.match(/to do exactly this: .* --yes /);
+    expect(code).to.equal(0);
+  });
+
   it("is taken back although a bench's key was deleted too", async () => {
     const lease = Number((await run("lease grant 1h")).out.toString());
     expect((await run(`kv put u/bench-0123456789ab/1 v --lease ${lease}`)).code).to.equal(0);

@@ -17,12 +17,13 @@ import { spanOf } from "../../export/chunks.js";
 import { deleteInSteps } from "./delete-in-steps.js";
 import type { Deleted } from "./delete-in-steps.js";
 import { keyNotFound } from "./get.js";
-import { rangeOptions } from "./options.js";
+import { YES, rangeOptions, refuseEmptyStart } from "./options.js";
 import { lineOnKeys, undeleteLine } from "./undelete-line.js";
 
 interface DelArguments extends ClusterOptions, KeyArguments {
   readonly prev: boolean;
   readonly inSteps: boolean;
+  readonly yes: boolean;
   readonly valueEncoding: Encoding;
 }
 
@@ -51,6 +52,7 @@ async function remove(
 
 async function del(context: Context, argv: DelArguments): Promise<ExitCode> {
   const keys = keysOf(argv);
+  if (!argv.yes) refuseEmptyStart(keys, "delete");
   const { revision, deleted, previous = [], times } = await remove(context, argv, keys);
   if (deleted === 0) throw keyNotFound();
   if (argv.json) {
@@ -89,6 +91,7 @@ export function delCommand(parser: Argv, chosen: Chosen): Argv {
           "in-steps",
           flagOption("delete a range of any size, not atomically; --timeout is for each step"),
         )
+        .option("yes", YES)
         .example("$0 kv del greeting", "exits with 1 if the key does not exist")
         .example("$0 kv del user/ --prefix", "all keys that start with `user/`")
         .example("$0 kv del log/ --prefix --in-steps", "millions of keys; run it again if it is interrupted")

@@ -8,12 +8,12 @@ import type { ExitCode } from "../../base/exit-codes.js";
 import { ownClientName } from "../../connect/cluster-request.js";
 import { findEndpoints } from "../../connect/endpoints.js";
 import type { Encoding } from "../../input/byte-text.js";
-import { keyRangeOf } from "../../input/key-arguments.js";
+import { keyRangeOf, keysOf } from "../../input/key-arguments.js";
 import { isTimeAgo } from "../../input/moment.js";
 import { counted, wholeNumber } from "../../input/numbers.js";
 import { flagOption, textOption } from "../../input/shared-options.js";
 import { printNote, sayTable } from "../../output/output.js";
-import { rangeOptions } from "./options.js";
+import { YES, rangeOptions, refuseEmptyStart } from "./options.js";
 import { RevertNote } from "./revert-note.js";
 import type { Begun, Span } from "./revert-note.js";
 import { previewJson, previewRow } from "./revert-preview.js";
@@ -29,6 +29,7 @@ interface RevertArguments extends UndeleteArguments {
   readonly fromRevision: string | undefined;
   readonly toRevision: string | undefined;
   readonly keepUndos: boolean;
+  readonly yes: boolean;
   readonly valueEncoding: Encoding;
 }
 
@@ -188,6 +189,7 @@ class RevertRun {
 
 async function revert(context: Context, argv: RevertArguments): Promise<ExitCode> {
   const revertRun = new RevertRun(context, argv);
+  if (!argv.yes && !argv.dryRun) refuseEmptyStart(keysOf(argv), "revert");
   const result = await run(
     context,
     argv,
@@ -237,6 +239,7 @@ export function revertCommand(parser: Argv, chosen: Chosen): Argv {
         .option("from-revision", textOption("the first revision, in place of --since"))
         .option("to-revision", textOption("the last revision, in place of --until"))
         .option("keep-undos", flagOption("select no write of an undo or revert; a time ago implies it"))
+        .option("yes", YES)
         .example(
           "$0 kv revert prices/ --prefix --since 15m --by shop --dry-run",
           "shows the old and new values",

@@ -20,7 +20,7 @@ import type { TxnPlan } from "../../txn/plan.js";
 import { parseTxnText } from "../../txn/text-form.js";
 import { clusterOptions } from "../../input/shared-options.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
-import { encodingOptions } from "./options.js";
+import { YES, encodingOptions, refuseEmptyStart } from "./options.js";
 
 const HINT =
   'enter compares such as version("k") = "0", an empty line, the operations on success such as put k v, ' +
@@ -47,6 +47,12 @@ async function readPlan(context: Context, argv: ClusterOptions): Promise<TxnPlan
       "BAD_INPUT",
     );
   }
+}
+
+function refuseWiping(plan: TxnPlan): void {
+  for (const operation of [...plan.then, ...plan.else])
+    if (operation.op === "txn") refuseWiping(operation.plan);
+    else if (operation.op === "del") refuseEmptyStart(operation.keys, "delete");
 }
 
 type Result = OperationResult<Uint8Array>;
@@ -134,6 +140,7 @@ export function txnCommand(parser: Argv, chosen: Chosen): Argv {
     "run an atomic transaction from standard input",
     (command) =>
       encodingOptions(clusterOptions(command))
+        .option("yes", YES)
         .epilogue(
           "The input has etcdctl's format: the compares, an empty line, the operations to run if all compares " +
             "hold (SUCCESS, exit code 0), an empty line, and the operations to run otherwise (FAILURE, exit code 1). " +
@@ -149,6 +156,7 @@ export function txnCommand(parser: Argv, chosen: Chosen): Argv {
         ),
     chosen.runs(async (context, argv) => {
       const plan = await readPlan(context, argv);
+      if (!argv.yes) refuseWiping(plan);
       const result = await withClient(context, argv, async (client, timeoutMs) => {
         const { txn } = await txnOf(client, plan);
         return txn.commit({ timeoutMs });
