@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { del, put } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import { CliError } from "../base/errors.js";
+import { CliError, usageError } from "../base/errors.js";
 import { EXIT } from "../base/exit-codes.js";
 import type { ExportEntry } from "../export/export-reader.js";
 import { KeyBatches } from "../export/key-batches.js";
@@ -24,7 +24,7 @@ interface ReleaseOptions {
   readonly dryRun: boolean;
   readonly inSteps: boolean;
   readonly deletesMax: number;
-  readonly warn: (text: string) => void;
+  readonly yes: boolean;
 }
 
 function keyChangeOf({ key, value }: Change): KeyChange {
@@ -91,7 +91,7 @@ export class Release {
 
   /** A prefix that is too short, as after an unset variable, has the settings of other programs. */
   #checkDeletions({ changes, kept }: Plan): void {
-    const { deletesMax, warn } = this.#options;
+    const { deletesMax, yes } = this.#options;
     const deleted = changes.filter(({ value }) => value === null);
     const [first] = deleted;
     if (first === undefined) return;
@@ -102,8 +102,10 @@ export class Release {
         EXIT.refused,
         `the release would delete ${what}, and --max-deletes is ${deletesMax}`,
       );
-    if (kept.length === 0 && changes.every(({ previous, value }) => previous === null || value === null))
-      warn(`the release keeps none of the present settings, and deletes ${what}: is --into right?`);
+    if (yes || kept.length > 0 || changes.some(({ previous, value }) => previous !== null && value !== null))
+      return;
+    const message = `the release would keep no setting, and delete ${what}: check --into, or add --yes`;
+    throw usageError(message, "NOT_CONFIRMED");
   }
 
   async #commit(

@@ -41,18 +41,22 @@ interface Reading {
   readonly document: number | null;
   /** Returns the warnings about a pair that only this caller has. */
   readonly doubtsOf?: (pair: Pair) => string[];
+  /** Whether a warning refuses the file. */
+  readonly isStrict?: boolean;
 }
 
-/** Reads and checks a whole file, and prints its warnings. @throws {CliError} BAD_INPUT, TOO_LARGE. */
+/** Reads and checks a whole file, and prints its warnings. @throws {CliError} BAD_INPUT, TOO_LARGE, NOT_CONFIRMED. */
 export async function readEntries(
   { err }: Output,
   input: NamedInput,
-  { document, doubtsOf, format, into }: Reading,
+  { document, doubtsOf, format, into, isStrict = false }: Reading,
 ): Promise<ExportEntry[]> {
   const { chunks, kind, name } = input;
   let warnings = 0;
+  let refusal = "";
   const warn = (text: string): void => {
-    if ((warnings += 1) <= WARNINGS_MAX) err.write(`warning: ${text}\n`);
+    if (isStrict && refusal === "") refusal = text;
+    else if ((warnings += 1) <= WARNINGS_MAX) err.write(`warning: ${text}\n`);
   };
   if (kind?.id === "export" || kind?.id === "etcd-json")
     throw usageError(`${name} is ${kind.says}, without --format`, "BAD_INPUT");
@@ -69,6 +73,7 @@ export async function readEntries(
     if (entries.length === 0) throw usageError("it holds no keys", "BAD_INPUT");
     if (warnings > WARNINGS_MAX)
       err.write(`warning: ${warnings - WARNINGS_MAX} more like these are not shown\n`);
+    if (refusal !== "") throw usageError(`${refusal}; --yes stores it anyway`, "NOT_CONFIRMED");
     return entries;
   } catch (error) {
     if (!(error instanceof CliError)) throw error;

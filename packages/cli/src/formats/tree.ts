@@ -100,6 +100,8 @@ export interface Pair {
   readonly written?: { readonly tree: Tree; readonly hasSlash: boolean };
 }
 
+const isFolder = (tree: Tree): boolean => tree.kind === "object" && tree.members.size > 0;
+
 /**
  * Turns nested objects into keys such as `a/b`. A list stays one value, because with a key for each item, importing a
  * shorter list later would leave old items behind.
@@ -111,9 +113,11 @@ export function* pathsOf(tree: Tree, warn: Warn, path = "", hasSlash = false): G
       `begins a ${tree.kind === "list" ? "list" : "single value"}, not an object of names and values`,
     );
   for (const [name, value] of tree.members) {
-    const written = { tree: value, hasSlash: hasSlash || name.includes("/") };
-    if (value.kind === "object" && value.members.size > 0)
-      yield* pathsOf(value, warn, `${path}${name}/`, written.hasSlash);
+    // `a/b` comes back as one name if `a` has a value beside it.
+    const sibling = tree.members.get(name.split("/", 1)[0] ?? "");
+    const isSplit = name.includes("/") && (sibling === undefined || isFolder(sibling) || isFolder(value));
+    const written = { tree: value, hasSlash: hasSlash || isSplit };
+    if (isFolder(value)) yield* pathsOf(value, warn, `${path}${name}/`, written.hasSlash);
     else yield { line: value.line, key: path + name, value: valueOf(value, warn), written };
   }
 }

@@ -13,6 +13,8 @@ import {
 import type { Tree } from "./tree.js";
 
 const NO_BREAK_SPACE_MESSAGE = "has a no-break space, as if copied from a page: type a plain one";
+const TAG_MESSAGE =
+  "has a tag that raftkv cannot resolve: write the value itself, in quotes if it begins with !";
 const BOOLEAN = /^(?:True|TRUE|False|FALSE)$/;
 const NULL = /^(?:~|Null|NULL|)$/;
 /** Some or all YAML readers take these for a boolean or a number, such as `no`, `0755` and `.5`, but JSON has no such form. */
@@ -33,8 +35,12 @@ export function parseYaml(text: string, warn: (text: string) => void, document: 
   for (const { contents, errors } of composer.compose(tokensOf(text, lines), true, text.length)) {
     const [error] = errors;
     if (error !== undefined) {
+      if (error.code === "TAG_RESOLVE_FAILED") throw badLine(lineAt(error.pos[0]), TAG_MESSAGE);
       const hasNoBreakSpace = text.slice(...error.pos).includes("\u00a0");
-      const what = hasNoBreakSpace ? NO_BREAK_SPACE_MESSAGE : `is not YAML: ${error.message.split(": ")[0]}`;
+      // The library's message may go on with a part of the value.
+      const what = hasNoBreakSpace
+        ? NO_BREAK_SPACE_MESSAGE
+        : `is not YAML: ${error.message.split(/: | \\/)[0]}`;
       throw badLine(lineAt(error.pos[0]), what);
     }
     if (contents === null || (isScalar(contents) && contents.source === "")) continue;
@@ -84,11 +90,7 @@ class Converter {
   tree(node: ParsedNode | null, line: number, depth: number): Tree {
     if (node === null) return { kind: "string", line, text: "", json: "null" };
     if (isAlias(node)) return this.#resolve(node, line, depth);
-    if (!PLAIN_TAG.test(node.tag ?? "!"))
-      throw badLine(
-        line,
-        "has a tag that raftkv cannot resolve: write the value itself, in quotes if it begins with !",
-      );
+    if (!PLAIN_TAG.test(node.tag ?? "!")) throw badLine(line, TAG_MESSAGE);
     // An anchor needs this node's size and height, which are measured as the growth of the counters.
     const extent = this.#extent;
     const before = { bytes: extent.bytes, values: extent.values, deepest: this.#deepest };

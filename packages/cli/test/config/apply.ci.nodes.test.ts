@@ -21,12 +21,13 @@ describe("raftkv config apply and show", () => {
     const cluster = await startCluster({ nodes: 1, settings: { maxTxnOperations: OPERATIONS_MAX } });
     [client, endpoint] = [await cluster.connect(), cluster.endpoint("n1")];
   });
-  const run = async (line: string | readonly string[], input = "") => {
+  const run = async (line: string | readonly string[], input = "", isTTY = true) => {
     const args = patient(typeof line === "string" ? line.split(" ") : line);
     const { code, err, out } = await raftkv(args, {
       env: { RAFTKV_ENDPOINTS: endpoint },
       cwd: cwd(),
       input: Buffer.from(input),
+      isTTY,
     });
     return { code, err, out: String(out) };
   };
@@ -63,7 +64,7 @@ describe("raftkv config apply and show", () => {
     expect(await must(`config show shop --revision ${first + 1}`)).to.equal(file);
   });
 
-  it("warns of a release that keeps no setting, and refuses one that deletes too many", async () => {
+  it("refuses a release that deletes too many settings, or all of them without --yes", async () => {
     for (const name of ["a", "b"]) await must(`config apply - --format env --into apps/${name}`, numbered(2));
     const prune = (more: string) => run(`config apply - --format env --prune --into ${more}`, numbered(1));
     for (const more of ["", " --dry-run"]) {
@@ -72,10 +73,17 @@ describe("raftkv config apply and show", () => {
       expect(err).to.include("would delete 4 settings");
     }
     expect(await prune("apps/a --max-deletes 1")).to.include({ code: 0, err: "" });
-    expect((await prune("apps/")).err).to.match(/^warning: the release keeps none .* 3 settings/);
+    for (const more of ["", " --dry-run", " --in-steps", " --max-deletes 5"]) {
+      const { code, err } = await prune(`apps/${more}`);
+      expect([code, await client.count({ prefix: "apps/" })]).to.deep.equal([2, 3]);
+      expect(err).to.match(/3 settings .*--yes \(NOT_CONFIRMED\)/);
+    }
+    expect(await prune("apps/first")).to.include({ code: 0, err: "" });
+    expect(await prune("apps/ --yes")).to.include({ code: 0, err: "" });
+    expect(await must("config show apps/")).to.equal("K0=1\n");
   });
 
-  it("warns of exactly the settings that do not come back as they were written", async () => {
+  it("refuses exactly the settings that do not come back as they were written, unless --yes is given", async () => {
     const changed = [
       "False",
       "~",
@@ -104,8 +112,15 @@ describe("raftkv config apply and show", () => {
       '"2030-01-01"',
     ];
     const lines = [...changed, ...same].map((value, at) => `k${at}: ${value}\n`);
+    for (const value of [...changed, "[no]", "{a/b: 1}", "{a: {c: 1}, a/b: 1}", "{a: 1, a/b: {c: 1}}"]) {
+      const { code, err } = await run("config apply - --format yaml --into typed", `a: 1\nk: ${value}`);
+      expect(err, value).to.match(/: line 2\b.*--yes .*\(NOT_CONFIRMED\)/);
+      expect([code, await client.count({ prefix: "typed/" })]).to.deep.equal([2, 0]);
+    }
+    for (const value of same)
+      await must("config apply - --format yaml --into typed --dry-run", `k: ${value}`);
     const { code, err } = await run(
-      "config apply - --format yaml --into typed --dry-run --in-steps",
+      "config apply - --format yaml --into typed --yes --in-steps",
       `a/b: {c: x}\n${lines.join("")}`,
     );
     expect(code).to.equal(0);
@@ -113,7 +128,56 @@ describe("raftkv config apply and show", () => {
     expect(err).to.include('"k0" as text: write false').and.not.include("0755");
   });
 
-  it("hides values, also in JSON", async () => {
+  it("stores a quoted number from JSON only with --yes, and from a .env file as it is", async () => {
+    const apply = (more: string, file: string) => run(`config apply - --into pin --format ${more}`, file);
+    expect((await apply("json", '{\n"pin": "1234"}')).err).to.match(/line 2: .*"pin" without its quotes/);
+    expect((await apply("json --yes", '{"pin": "1234"}')).code).to.equal(0);
+    expect((await apply("env", 'zip="1234"\ncost=$a')).code).to.equal(0);
+    expect(await must("config show pin")).to.equal("cost='$a'\npin=1234\nzip=1234\n");
+  });
+
+  it("takes back what `show` prints without --yes", async () => {
+    for (const [key, value] of Object.entries({ a: "1.10", "a/b": "20", "c/d": "no", "c/d/e/f": "" }))
+      await client.put(`again/${key}`, value);
+    for (const format of ["json", "yaml"]) {
+      const file = await must(`config show again --format ${format}`);
+      expect(await must(`config apply - --format ${format} --into again`, file)).to.equal(
+        "nothing to change\n",
+      );
+    }
+  });
+
+  it("shows the names in a pipe, and the values only on request", async () => {
+    await must("config apply - --format env --into log", "A=1\nB=secret\nC=secret");
+    const piped = (more: string) =>
+      run(`config apply - --format env --into log --prune${more}`, "A=1\nB=secret2\nD=secret", false);
+    for (const more of [" --dry-run", " --dry-run --json"])
+      expect((await piped(`${more} --show-values`)).out).to.contain("secret2");
+    for (const more of [" --dry-run", " --dry-run --json", ""]) {
+      const { err, out } = await piped(more);
+      expect(out + err)
+        .to.match(/log\/B.*log\/D.*log\/C/s)
+        .and.not.contain("secret");
+    }
+  });
+
+  it("quotes no part of a value in an error", async () => {
+    for (const value of [
+      "!secret!",
+      "!secret",
+      "*secret",
+      '"\\Usecret12"',
+      "|secret",
+      "@secret",
+      '"a" secret',
+    ]) {
+      const { code, err } = await run("config apply - --format yaml --into log", `password: ${value}`);
+      expect(err, value).to.contain("line 1").and.not.contain("secret");
+      expect(code).to.equal(2);
+    }
+  });
+
+  it("hides values on a terminal on request, also in JSON", async () => {
     expect(await must("config apply - --format env --into hide --hide-values", "A=secret")).to.match(
       /^\+ hide\/A\n/,
     );
@@ -228,11 +292,14 @@ describe("raftkv config apply and show", () => {
 
   it("refuses too large a change, or writes it in steps that one command undoes", async () => {
     await must("config apply - --format env --into big", "OLD=1");
-    for (const flag of ["--prune", "--dry-run"])
+    for (const flag of ["--prune --yes", "--dry-run"])
       expect((await run(`config apply - --format env --into big ${flag}`, numbered(50))).err).to.match(
         /--in-steps.*TOO_LARGE/,
       );
-    const output = await must("config apply - --format env --into big --prune --in-steps", numbered(50));
+    const output = await must(
+      "config apply - --format env --into big --prune --yes --in-steps",
+      numbered(50),
+    );
     expect(output).to.match(/50 added, 0 changed, 1 deleted; revisions/);
     expect(await client.count({ prefix: "big/" })).to.equal(50);
     await undo(output);
@@ -263,7 +330,7 @@ describe("raftkv config apply and show", () => {
       ["apply settings --into bad", "", "give --format"],
       ["apply - --format env --into bad --in-steps", `${numbered(30)}Z=${"x".repeat(2_000_000)}`, '"bad/Z"'],
       ["apply - --format env --into bad", `A=1\nZ=${"x".repeat(2_000_000)}`, '"bad/Z"'],
-      ["apply - --format json --into bad", '{"queues/q/v1/job/1": ""}', "belongs to a queue"],
+      ["apply - --format json --into bad --yes", '{"queues/q/v1/job/1": ""}', "belongs to a queue"],
       ["show bad", "", "no settings"],
       ["show bytes --format json", "", '"bytes/A"'],
       ["show nested", "", '"nested/a/b"'],

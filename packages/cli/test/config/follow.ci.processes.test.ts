@@ -47,7 +47,10 @@ describe("raftkv config watch and run", () => {
       return String(out);
     };
     const apply = (text: string): Promise<string> =>
-      must(`config apply - --format ${text.startsWith("{") ? "json" : "env"} --into shop --prune`, text);
+      must(
+        `config apply - --format ${text.startsWith("{") ? "json" : "env"} --into shop --prune --yes`,
+        text,
+      );
     const status = async (more: string) => {
       const words = `config status shop --lock shop/lock ${more}`.trim().split(" ");
       const { code, out } = await raftkv(patient(words), { env });

@@ -30,7 +30,7 @@ describe("raftkv config apply from two pipelines", () => {
         files.push(file);
         const text = JSON.stringify(Object.fromEntries(file), null, 2);
         const { code, err } = await run(
-          `config apply - --into p --format json --prune${flags}`,
+          `config apply - --into p --format json --prune --yes${flags}`,
           random.pick(SAVED)(text),
         );
         if (code !== 0) expect(err).to.match(/OUTCOME_UNKNOWN|UNAVAILABLE/);

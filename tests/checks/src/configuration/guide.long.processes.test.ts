@@ -57,9 +57,7 @@ describe("the guide to configuration", () => {
   it("releases a file to a shell program, and takes a bad release back", async () => {
     const cluster = await startCluster({ nodes: 3 });
     const reader = await Reader.of(cluster);
-    expect(await reader.types("POOL=20")).to.match(
-      /^\+ shop\/DB_HOST: db.internal\n\+ shop\/POOL: 20\n2 added/,
-    );
+    expect(await reader.types("POOL=20")).to.match(/^\+ shop\/DB_HOST\n\+ shop\/POOL\n2 added/);
     const program = reader.starts("config run");
     await program.prints(/serving with 20 connections to db.internal/);
     expect(await reader.types("config status")).to.match(/ up\nevery copy runs revision \d+\n$/);
@@ -119,6 +117,23 @@ describe("the guide to configuration", () => {
     expect(loop.output).to.equal("POOL is 20\nPOOL is 0\n");
     await reader.runs('nginx -p "$PWD" -c nginx.conf -e error.log -t');
     expect(watcher.output).not.to.contain("has exited");
+  });
+
+  it("has curl follow a key into a new cluster that has reached the same revision", async () => {
+    const endpoints = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
+    const reader = await Reader.of({ endpoints });
+    const loop = reader.starts("?wait=30s");
+    for (const pool of [20, 50]) {
+      const node = reader.startsScript(
+        `raftkv node start --init --name n1 --data-dir d${pool} --listen-client ${endpoints[0]} --listen-peer 127.0.0.1:8080 --initial-cluster n1=127.0.0.1:8080`,
+      );
+      expect(await reader.runs(`raftkv kv put shop/POOL ${pool} --json ${PATIENTLY}`)).to.contain(
+        '"revision":2',
+      );
+      await loop.prints(new RegExp(`POOL is ${pool}`));
+      await node.close();
+    }
+    expect(loop.output).to.equal("POOL is 20\nPOOL is 50\n");
   });
 
   it("loses no update with If-Match when the leader is killed", async () => {

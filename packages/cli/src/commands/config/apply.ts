@@ -3,7 +3,6 @@ import type { Chosen, Context } from "../../base/context.js";
 import { CliError, usageError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
 import type { ExitCode } from "../../base/exit-codes.js";
-import { warningOnce } from "../../config/follow.js";
 import type { Change } from "../../config/plan.js";
 import { Release } from "../../config/release.js";
 import { ownClientName, withClient } from "../../connect/cluster-request.js";
@@ -35,6 +34,8 @@ interface ApplyArguments extends ClusterOptions {
   readonly dryRun: boolean;
   readonly inSteps: boolean;
   readonly hideValues: boolean;
+  readonly showValues: boolean;
+  readonly yes: boolean;
 }
 
 async function readFile(context: Context, argv: ApplyArguments, into: Buffer): Promise<ExportEntry[]> {
@@ -47,7 +48,8 @@ async function readFile(context: Context, argv: ApplyArguments, into: Buffer): P
       throw usageError(`the format of ${input.name} is unknown: give --format ${FORMATS.join("|")}`);
     if (document !== null && (format === "env" || format === "json"))
       throw usageError(`--document needs YAML or properties, but ${input.name} is read as ${format}`);
-    return await readEntries(context, input, { format, into, document, doubtsOf: roundTripDoubts });
+    const isStrict = !argv.yes && (format === "json" || format === "yaml");
+    return await readEntries(context, input, { format, into, document, doubtsOf: roundTripDoubts, isStrict });
   } finally {
     input.close();
   }
@@ -105,11 +107,7 @@ async function apply(context: Context, argv: ApplyArguments): Promise<ExitCode> 
   const deletesMax =
     argv.maxDeletes === undefined ? Infinity : wholeNumber("--max-deletes", argv.maxDeletes, 0);
   const entries = await readFile(context, argv, Buffer.from(prefix));
-  const release = new Release(entries, Buffer.from(prefix), {
-    ...argv,
-    deletesMax,
-    warn: warningOnce(context),
-  });
+  const release = new Release(entries, Buffer.from(prefix), { ...argv, deletesMax });
   const { revisions } = release;
   try {
     await withClient(context, argv, (client) => release.write(client));
@@ -125,12 +123,14 @@ async function apply(context: Context, argv: ApplyArguments): Promise<ExitCode> 
   }
   const { changes } = release;
   const undo = undoLine(context, withEndpoints(context, argv), prefix, revisions);
+  // Settings hold passwords, and a pipe usually leads to a log.
+  const hidesValues = argv.hideValues || !(argv.showValues || context.out.isTTY === true);
   if (argv.json) {
-    const diff = changes.map((change) => diffJson(change, argv.hideValues));
+    const diff = changes.map((change) => diffJson(change, hidesValues));
     sayJson(context, { changes: diff, revision: revisions.at(-1) ?? null, undo });
     return EXIT.done;
   }
-  const diff = changes.map((change) => diffLine(change, argv.hideValues));
+  const diff = changes.map((change) => diffLine(change, hidesValues));
   say(context, [...diff, summaryOf(changes, revisions)].join("\n"));
   if (undo !== null) say(context, `to undo this: ${undo}`);
   return EXIT.done;
@@ -153,7 +153,9 @@ export function applyCommand(parser: Argv, chosen: Chosen): Argv {
         .option("prune", flagOption("delete the settings that the file lacks"))
         .option("max-deletes", textOption("refuse a release that deletes more settings than this"))
         .option("dry-run", flagOption("print the differences, and write nothing"))
-        .option("hide-values", flagOption("print only the keys that differ"))
+        .option("hide-values", flagOption("print only the keys that differ, also on a terminal"))
+        .option("show-values", flagOption("print the old and new values, also into a pipe or a file"))
+        .option("yes", flagOption("allow deleting all settings, and values that come back changed"))
         .option("in-steps", flagOption("use several transactions if one is too small"))
         .epilogue(
           "An unchanged file writes nothing. --prune leaves streams, queues and keys that expire alone. The last line " +

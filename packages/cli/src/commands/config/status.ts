@@ -31,7 +31,7 @@ function undoOf(
   const line = suggested.bind(null, context, withEndpoints(context, argv));
   if (isUndo) return line(["kv", "undo", `${good + 1}`]);
   const show = line(["config", "show", "--revision", `${good}`, "--format", "json"], [prefix]);
-  return `${show} | ${line(["config", "apply", "-", "--format", "json", `--into=${prefix}`, "--prune"])}`;
+  return `${show} | ${line(["config", "apply", "-", "--format", "json", `--into=${prefix}`, "--prune", "--yes"])}`;
 }
 
 async function status(context: Context, argv: StatusArguments): Promise<ExitCode> {
