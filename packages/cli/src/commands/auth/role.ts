@@ -11,7 +11,8 @@ import type { Encoding } from "../../input/byte-text.js";
 import { keyRangeOf, keyRangeOptions, keysOf } from "../../input/key-arguments.js";
 import type { KeyArguments } from "../../input/key-arguments.js";
 import { bytesFields, sayJson, sayTable } from "../../output/output.js";
-import { clusterOptions, encodingOption } from "../../input/shared-options.js";
+import { clusterOptions, encodingOption, flagOption } from "../../input/shared-options.js";
+import { refuseEmptyStart } from "../kv/options.js";
 import { namedOptions, sayDone, withAuth } from "./options.js";
 
 const ACCESSES: readonly Access[] = ["read", "write", "readwrite", "append"];
@@ -71,13 +72,14 @@ async function show(
 
 async function allow(
   context: Context,
-  argv: RoleArguments & KeyArguments & { readonly access: string },
+  argv: RoleArguments & KeyArguments & { readonly access: string; readonly yes: boolean },
 ): Promise<ExitCode> {
   const role = nonEmptyText("NAME", argv.name);
   const keys = keysOf(argv);
   const access = ACCESSES.find((candidate) => candidate === argv.access.toLowerCase());
   if (access === undefined)
     throw usageError(`ACCESS is "${unescapeText(argv.access)}", but must be one of ${ACCESSES.join(", ")}`);
+  if (!argv.yes) refuseEmptyStart(keys, "allow");
   await withAuth(context, argv, (auth, options) => auth.allow(role, access, keys, options));
   if (argv.key.endsWith("*"))
     context.err.write("warning: * is not a wildcard; to match a prefix, use --prefix without *\n");
@@ -141,6 +143,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       (command) =>
         keysOptions(command)
           .positional("access", { type: "string", demandOption: true, describe: ACCESSES.join(", ") })
+          .option("yes", flagOption("confirm a range that begins with the empty key, such as all keys"))
           .example(
             "$0 role allow invoices readwrite invoices/ --prefix",
             "covers keys, streams and locks with this prefix",
