@@ -239,7 +239,7 @@ export function assemble(
       parts.isEmbedded === true
         ? formation.members.flatMap(({ peer }) => parseHostPort(peer)?.host ?? [])
         : [],
-    users: () => serving()?.data?.replica.users ?? null,
+    users: () => (condition.isOpening ? null : (serving()?.data?.replica.users ?? null)),
     serving: servingNow,
     whyNot,
   });

@@ -53,6 +53,11 @@ export class NodeCondition {
     return outage === null ? "all" : CONDITIONS[outage].calls;
   }
 
+  /** Whether this node's new cluster still lacks its users or its jump in revisions (A12, B9). */
+  get isOpening(): boolean {
+    return !this.#hasStarted && this.#facts.serving()?.group.isOpening === true;
+  }
+
   /** Explains why the node serves no data, for a refused call. */
   get whyNot(): string {
     const { name, reason } = this.now();
@@ -133,7 +138,7 @@ export class NodeCondition {
     const group = serving()?.group;
     if (group === undefined) return formation.formed ? "starting" : "forming";
     if (group.healing?.isUnderWay === true) return "healing";
-    if (!this.#hasStarted && group.isOpening) return "forming";
+    if (this.isOpening) return "forming";
     this.#endStartIfOver(group);
     return this.#hasStarted ? null : "starting";
   }

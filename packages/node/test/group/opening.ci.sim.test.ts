@@ -3,10 +3,11 @@
 import { byTier, codeOf, until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
+import { Op, loginRequest } from "@raftkv/protocol";
 import { expect } from "chai";
 import { AUTO, SLOWLY, allVote, probe, restartEmpty } from "../support/auto-cluster.js";
 import { SHORT_PERIODS, backedUp, linesLike } from "../support/simulated-backup.js";
-import { asProtocol } from "../support/simulated.js";
+import { asProtocol, ask } from "../support/simulated.js";
 
 const CLOSELY = { everyMs: 0.1, limitMs: 60_000 };
 const ANONYMOUS_REQUESTS = [
@@ -55,6 +56,10 @@ function keepAsking(cluster: SimulatedCluster): () => Promise<string[]> {
     ...ANONYMOUS_REQUESTS.map(([line, body]) =>
       repeat(line, async () => (await cluster.request(name, line, {}, body)).status < 300),
     ),
+    repeat("a login", async () => {
+      const reply = await ask(cluster, name, loginRequest(1, 0, { kind: "connection" }));
+      return reply.op === Op.login && !reply.enabled;
+    }),
     repeat("a native put", async () => {
       const client = await cluster.connect({
         endpoints: [cluster.endpoint(name)],
@@ -96,7 +101,11 @@ describe("a cluster that is founded with --initial-auth (A12)", () => {
     simulate({ nodes: 1 }, async (cluster) => {
       const stop = keepAsking(cluster);
       await pause(200);
-      expect(await stop()).to.have.members([...ANONYMOUS_REQUESTS.map(([line]) => line), "a native put"]);
+      expect(await stop()).to.have.members([
+        ...ANONYMOUS_REQUESTS.map(([line]) => line),
+        "a login",
+        "a native put",
+      ]);
     }));
 
   const shapes = [

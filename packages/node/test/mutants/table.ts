@@ -4,6 +4,7 @@ import { AROUND_THE_CORE } from "./around-the-core.js";
 import { AUTH } from "./auth.js";
 import { BETWEEN_MEMBERS } from "./between-members.js";
 import { LOST_FILES } from "./lost-files.js";
+import { OPENING } from "./opening.js";
 import { OUT_OF_STEP } from "./out-of-step.js";
 import { SCHEDULING } from "./scheduling.js";
 import { UPKEEP } from "./upkeep.js";
@@ -35,6 +36,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...LOST_FILES,
   ...UPKEEP,
   ...AUTH,
+  ...OPENING,
   ...AROUND_THE_CORE,
   ...OUT_OF_STEP,
   ...SCHEDULING,

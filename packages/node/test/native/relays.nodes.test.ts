@@ -3,7 +3,7 @@ import type { IncomingMessage } from "node:http";
 import { failure, until } from "@raftkv/kit";
 import { planCluster, startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
-import { RELAYED_HEADER, RELAY_PATH, encodeRelayed } from "@raftkv/protocol";
+import { RELAYED_HEADER, RELAY_PATH, decodeRelayed, encodeRelayed } from "@raftkv/protocol";
 import { expect } from "chai";
 import { WebSocket } from "ws";
 import { CLIENT_MUTUAL_TLS, PEER_TLS, clientTls } from "../support/certificates.js";
@@ -69,6 +69,8 @@ describe("a relayed client (C13)", () => {
     };
     const client = { address: "127.0.0.1", port: 1, isCertified: true, commonName: "root", isMember: false };
     const member = { clusterId: clusterId ?? "", serverId, client };
+    const ofMember = { ...member, client: { ...client, isMember: true } };
+    for (const one of [member, ofMember]) expect(decodeRelayed(encodeRelayed(one))).to.deep.equal(one);
     expect(await statusOf(encodeRelayed(member))).to.equal(101);
     const strangers = [
       encodeRelayed({ ...member, clusterId: "c" }),
