@@ -91,10 +91,19 @@ async function runOnMachine(test, script) {
 }
 
 describe("docs/deploy.md", () => {
-  it("leads to a cluster with TLS and a root user in six commands", async function () {
+  it("leads to a cluster with TLS and a root user in five commands", async function () {
     const commands = blocks.start.trim().split("\n");
-    expect(commands).to.have.length(6);
-    const script = [NETWORK, blocks.start, patience, blocks.use, blocks.user, "node app.mjs\n", AFTERWARDS];
+    expect(commands).to.have.length(5);
+    const script = [
+      NETWORK,
+      blocks.start,
+      patience,
+      blocks.use,
+      blocks.user,
+      "node app.mjs\n",
+      "raftkv auth status\n",
+      AFTERWARDS,
+    ];
     const output = await runOnMachine(this, script);
     const printed = commands.slice(1).map((line) => `  ${line.replace("$PWD", "/home/reader")}\n`);
     expect(output).to.contain(`Next, run:\n${printed.join("")}`);

@@ -3,7 +3,7 @@
 import { writeFileSync } from "node:fs";
 import { get } from "node:https";
 import { join } from "node:path";
-import { PATIENT, byTier, closeWithTest, skipFor, temporaryDirectory, until } from "@raftkv/kit";
+import { ALONE, PATIENT, byTier, closeWithTest, skipFor, temporaryDirectory, until } from "@raftkv/kit";
 import { issueWith, keyPemOf, pemOf, x509 } from "@raftkv/kit/harness/certificates";
 import type { Issued, Wanted } from "@raftkv/kit/harness/certificates";
 import { freePorts } from "@raftkv/node";
@@ -78,6 +78,7 @@ async function outcomes(build: Build, { paths }: Party, clients: readonly Party[
   ];
   const settings = {
     ...PATIENT,
+    ...ALONE,
     ...{ name: "n1", dataDir: temporaryDirectory(), init: true, initialCluster: `n1=${listenPeer}` },
     ...{ listenClient, listenPeer, logLevel: "silent", clientCertAuth: true },
     ...{ certFile: paths.cert, keyFile: paths.key, trustedCaFile: paths.ca },

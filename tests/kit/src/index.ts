@@ -24,5 +24,5 @@ export { standIn } from "./stand-in.js";
 export type { SomeOf } from "./stand-in.js";
 export { writeDeclarations } from "./declarations.js";
 export { byTier } from "./tier.js";
-export { PATIENCE_MS, PATIENT, PATIENTLY } from "./timings.js";
+export { ALONE, PATIENCE_MS, PATIENT, PATIENTLY } from "./timings.js";
 export { until } from "./until.js";

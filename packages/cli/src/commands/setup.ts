@@ -191,7 +191,10 @@ async function setUpCluster(request: SetupRequest): Promise<Outcome> {
   const notes = request.isEmbedded
     ? ["pass each node's ca.pem, cert.pem and key.pem to embedNode as `tls`"]
     : backupNotes(request);
-  if (kubernetesNamespace(members) !== null && (next.length === 0 || request.extraHosts.length === 0 || request.restore !== null))
+  if (
+    kubernetesNamespace(members) !== null &&
+    (next.length === 0 || request.extraHosts.length === 0 || request.restore !== null)
+  )
     notes.push(
       "the pods need their names in --extra-hosts, and --backup-to, and a restore needs the Jobs: see docs/kubernetes.md",
     );
@@ -373,7 +376,7 @@ async function parseRequest(context: Context, argv: Arguments, commandWords: num
           ),
     isEmbedded: argv.embed === true || existsSync(join(directory, EMBEDDED)),
     isNewCa: argv.newCa === true,
-    hasEndpointsVariable: (context.env["RAFTKV_ENDPOINTS"] ?? "").trim() !== "",
+    hasEndpointsVariable: context.env["RAFTKV_ENDPOINTS"] !== undefined,
     raftkv: context.commandName ?? "raftkv",
     // A shell would read a path that starts with a dash as an option, and one with `=` as an assignment.
     shown: /^\w[^=]*$/.test(relativePath) ? relativePath : directory,

@@ -168,7 +168,7 @@ describe("the guide to configuration", () => {
       },
     });
     await shell(`patiently() { raftkv "$@" ${PATIENTLY}; }
-      patiently auth enable --create-root
+      patiently auth status
       patiently role add invoices
       patiently role allow invoices read config/currency
       patiently role allow invoices write inbox

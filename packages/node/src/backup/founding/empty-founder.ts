@@ -129,7 +129,7 @@ export class EmptyFounder {
         throw new BackupError(
           "BACKUP_EXISTS",
           `${url} holds a backup. To come back from it, stop the nodes and run \`${restoreCommand(url)}\` ` +
-            "for each, or start them with --auto-restore. To begin an empty cluster, give another --backup-to",
+            "for each, or in Kubernetes the restore Jobs. To begin an empty cluster, give another --backup-to",
         );
     } catch (error) {
       this.#failed(error);

@@ -4,7 +4,7 @@ import { block, phrase } from "../guide.js";
 import type { Machine } from "../machines/machine.js";
 import type { Step } from "../steps.js";
 import { BUCKET, KUBE_PROGRAMS, bootKubernetes } from "./kube-cluster.js";
-import { holds, installCommand, isWhole } from "./part.js";
+import { holds, installCommand, isWhole, refusesStranger } from "./part.js";
 import type { Ground, Part } from "./part.js";
 
 const PAGE = "docs/kubernetes.md";
@@ -36,9 +36,8 @@ function steps(ground: Ground): Step[] {
     );
     await control.run(block(PAGE, "kubectl create namespace"));
     await control.serve("forward", `env HOME=/root ${phrase(PAGE, "port-forward")}`);
-    await control.run(block(PAGE, "auth enable"));
+    await control.run(block(PAGE, "kv put greeting"));
     control.env["RAFTKV_CLIENT_DIR"] = "/root/raftkv-setup/clients/root";
-    await control.run(`${RAFTKV} kv put greeting hello`);
     await isUnharmed(version);
   }
 
@@ -52,6 +51,7 @@ function steps(ground: Ground): Step[] {
       },
     ],
     ["install, and put", () => control.run(use("current")).then(() => install("shop"))],
+    ["a certificate without a role can do nothing", () => control.run(refusesStranger(RAFTKV))],
     [
       "reboot all workers",
       async () => {

@@ -39,3 +39,12 @@ export function isWhole(raftkv: string, version = VERSION): string {
     test "$(${raftkv} member list | grep -cw voter)" = 3
     test "$(${raftkv} status --json | grep -o '"version": *"${version}"' | wc -l)" = 3`;
 }
+
+/** Returns a script that fails if a new certificate from `raftkv setup` may read, save or delete anything. */
+export function refusesStranger(raftkv: string): string {
+  return `raftkv setup client prometheus
+    for words in 'kv get greeting' 'snapshot save saved' 'kv del greeting'; do
+      said=$(RAFTKV_CLIENT_DIR=raftkv-setup/clients/prometheus ${raftkv} $words 2>&1) && exit 1
+      echo "$said" | grep UNAUTHENTICATED
+    done`;
+}

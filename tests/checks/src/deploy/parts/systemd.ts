@@ -3,7 +3,7 @@ import { PREVIOUS } from "../builds.js";
 import { block } from "../guide.js";
 import type { Machine } from "../machines/machine.js";
 import type { Step } from "../steps.js";
-import { holds, installCommand, isWhole } from "./part.js";
+import { holds, installCommand, isWhole, refusesStranger } from "./part.js";
 import type { Ground, Part } from "./part.js";
 
 const DEPLOY = "docs/deploy.md";
@@ -53,6 +53,7 @@ function steps({ boot, builds, layers }: Ground): Step[] {
     await desk.run(`unset RAFTKV_CLIENT_DIR\n${block(DEPLOY, "n3=10.0.0.3")}`);
     await desk.eventually("all members serve", isWhole("raftkv", version));
     await desk.run(block(DEPLOY, "kv put greeting") + GREETS);
+    if (version === undefined) await desk.run(refusesStranger("raftkv"));
   }
 
   async function moveShare(): Promise<void> {

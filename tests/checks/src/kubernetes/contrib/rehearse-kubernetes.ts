@@ -50,11 +50,16 @@ class Members {
     this.#kubelet = kubelet;
   }
 
-  /** Starts the pods with new addresses, and waits until they are ready. */
-  async start(...names: readonly string[]): Promise<void> {
+  /** Starts the pods with new addresses. */
+  async launch(...names: readonly string[]): Promise<void> {
     for (const name of names) this.pods.set(name, this.#kubelet.start(name, memberTemplate(name)));
     await delay(DNS_LAG_MS);
     for (const name of names) this.#sandbox.publish(`${name}.${this.#domain}`, this.pod(name).address);
+  }
+
+  /** Starts the pods, and waits until they are ready. */
+  async start(...names: readonly string[]): Promise<void> {
+    await this.launch(...names);
     const areReady = (): boolean => {
       for (const { failure } of this.pods.values()) assert.equal(failure, null);
       return names.every((name) => this.pod(name).isReady);
@@ -119,20 +124,23 @@ async function play(kubelet: Kubelet, members: Members, tls: ClientTls, step: St
   await step("three pods form a cluster, although their names resolve late", async () => {
     await members.start(...members.names);
   });
-  await step("the manual's command turns authentication on", async () => {
+  await step("the manual's put succeeds as root, and a member's certificate may not put", async () => {
     const { metadata, spec } = memberTemplate("raftkv-0");
     const container = {
       command: ["raftkv"],
-      args: commandInManual("auth"),
+      args: commandInManual("kv"),
       env: [
         { name: "RAFTKV_ENDPOINTS", value: `${SERVICE_HOST}:${port}` },
         { name: "RAFTKV_CLIENT_DIR", value: "/etc/raftkv" },
       ],
       volumeMounts: [{ name: "tls", mountPath: "/etc/raftkv" }],
     };
-    const volumes = [{ name: "tls", secret: { secretName: OPERATOR, defaultMode: 0o440 } }];
-    const output = await kubelet.runJob({ metadata, spec: { ...spec, containers: [container], volumes } });
-    assert.match(output, /authentication is on/);
+    const putWith = (secretName: string): Promise<string> => {
+      const volumes = [{ name: "tls", secret: { secretName, defaultMode: 0o440 } }];
+      return kubelet.runJob({ metadata, spec: { ...spec, containers: [container], volumes } });
+    };
+    await putWith(OPERATOR);
+    await assert.rejects(putWith("raftkv-members"), /UNAUTHENTICATED/);
   });
   const client = await open();
   // The counter shows a write that is applied twice.
@@ -179,16 +187,16 @@ async function play(kubelet: Kubelet, members: Members, tls: ClientTls, step: St
     assert.equal((await restored.auth.status()).enabled, true);
     await restored.close();
   };
+  const runRestoreJobs = async (options: string): Promise<void> => {
+    for (const { metadata, spec } of restoreJobs())
+      await kubelet.runJob(withOptions(spec.template, options), `${metadata.name}-x7k2p`);
+  };
   await step("the CronJob verifies the backup", async () => void (await kubelet.runJob(verifyTemplate())));
   await step("the restore Jobs bring an earlier moment back", async () => {
     const { revision } = await client.put("written/by mistake", "-1");
     await client.close();
     await stopAll();
-    for (const { metadata, spec } of restoreJobs())
-      await kubelet.runJob(
-        withOptions(spec.template, `--revision ${revision - 1}`),
-        `${metadata.name}-x7k2p`,
-      );
+    await runRestoreJobs(`--revision ${revision - 1}`);
     await startRestored();
   });
   const backedUp = () =>
@@ -211,9 +219,14 @@ async function play(kubelet: Kubelet, members: Members, tls: ClientTls, step: St
     await backedUp();
     await kubelet.runJob(verifyTemplate());
   });
-  await step("all volumes are lost, and the members restore themselves", async () => {
+  await step("all volumes are lost, and the pods wait for the restore Jobs", async () => {
     await stopAll();
     for (const name of members.names) kubelet.loseVolume(`data-${name}`);
+    await members.launch(...members.names);
+    const saysWhy = (name: string): boolean => members.pod(name).output.includes("raftkv backup restore");
+    await until("the pods say what they wait for", () => members.names.every(saysWhy), WAIT);
+    await stopAll();
+    await runRestoreJobs("");
     await startRestored();
   });
   await stopAll();
