@@ -1,7 +1,7 @@
 // Each program in this folder has a careless form, which `raftkv chaos` exposes, and a mended one:
 //
-//     raftkv chaos --faults all --repeat -- node examples/dist/chaos/retry.js careless
-//     raftkv chaos --faults all --repeat -- node examples/dist/chaos/retry.js
+//     raftkv chaos --repeat -- node examples/dist/chaos/retry.js careless
+//     raftkv chaos --repeat -- node examples/dist/chaos/retry.js
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { RaftKvError, connect } from "raftkv";

@@ -1,6 +1,6 @@
 // An HTTP service sells tickets, and bills each. If it dies between two writes, a ticket has no bill.
 //
-//     raftkv chaos --faults all --load "curl -sf localhost:3000/buy" --check-each "curl -sf localhost:3000/audit" -- node examples/dist/chaos/shop.js careless
+//     raftkv chaos --load "curl -sS --fail-with-body localhost:3000/buy" --check-each "curl -sS --fail-with-body localhost:3000/audit" -- node examples/dist/chaos/shop.js careless
 import { randomUUID } from "node:crypto";
 import { createServer } from "node:http";
 import { put } from "raftkv";

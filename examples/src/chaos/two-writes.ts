@@ -1,6 +1,6 @@
 // A service moves money between two accounts. If it dies between two writes, the money is in neither.
 //
-//     raftkv chaos --faults all --check "node examples/dist/chaos/two-writes.js check" -- node examples/dist/chaos/two-writes.js careless
+//     raftkv chaos --check "node examples/dist/chaos/two-writes.js check" -- node examples/dist/chaos/two-writes.js careless
 import { setTimeout as sleep } from "node:timers/promises";
 import { compare, put } from "raftkv";
 import { check, isCareless, open, retried } from "./common.js";

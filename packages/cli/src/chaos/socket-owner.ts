@@ -22,7 +22,10 @@ export function isMadeBy(pids: readonly number[], { localPort, remotePort }: Soc
     tried(() => readdirSync(`/proc/${pid}/fd`), []).map((fd) => `/proc/${pid}/fd/${fd}`),
   );
   const targets = paths.map((path) => tried(() => readlinkSync(path), ""));
-  const table = tried(() => readFileSync("/proc/net/tcp", "latin1"), "");
+  // Java and gRPC reach an IPv4 address through an IPv6 socket.
+  const table = ["tcp", "tcp6"]
+    .map((name) => tried(() => readFileSync(`/proc/net/${name}`, "latin1"), ""))
+    .join("");
   // The inode is the seventh field after the two addresses.
   const inode = new RegExp(`:${hex(remotePort)} \\w+:${hex(localPort)}(?: +\\S+){6} +(\\d+)`).exec(
     table,

@@ -68,8 +68,7 @@ function quoted(word: string): string {
   });
 }
 
-function faultsOf(text: string | undefined, possible: Plan["faults"]): Plan["faults"] {
-  if (text === undefined) return CLUSTER_FAULTS;
+function faultsOf(text: string, possible: Plan["faults"]): Plan["faults"] {
   const kinds = textArgument("--faults", text).split(/\s*,\s*/);
   const wrong = kinds.find((kind) => kind !== "all" && !namesOf(possible).includes(kind));
   if (wrong === undefined)
@@ -102,7 +101,7 @@ function planOf({ cwd }: Context, argv: ChaosArguments, afterDashes: readonly st
   if (load !== null && !isService)
     throw usageError("--load needs --check-each or --check, which judges the service");
   const report = argv.report === undefined ? null : resolve(cwd, textArgument("--report", argv.report));
-  const faults = faultsOf(argv.faults, possibleFaults({ isService, program }));
+  const faults = faultsOf(argv.faults ?? "all", possibleFaults({ isService, program }));
   const nodes = wholeNumber("--nodes", argv.nodes, 3);
   if (nodes > NODES_MAX) throw usageError(`--nodes is ${nodes}, but must be at most ${NODES_MAX}`);
   const seed = argv.seed === undefined ? randomInt(1_000_000) : wholeNumber("--seed", argv.seed);
@@ -130,13 +129,10 @@ function commandOf(
   { check, checkEach, faults, isService, load, nodes, program, repeats, seed, timeMs }: Plan,
 ): string {
   const mode = env["FSM_SYNC_MODE"] ? `FSM_SYNC_MODE=${shellWord(env["FSM_SYNC_MODE"])} ` : "";
-  const kinds =
-    program.length > 0 && faults.length === possibleFaults({ isService, program }).length
-      ? "all"
-      : namesOf(faults).join();
+  const hasAll = faults.length === possibleFaults({ isService, program }).length;
   return [
     `${mode}${commandName ?? "raftkv"} chaos --seed ${seed} --nodes ${nodes}`,
-    ...(kinds === namesOf(CLUSTER_FAULTS).join() ? [] : ["--faults", kinds]),
+    ...(hasAll ? [] : ["--faults", namesOf(faults).join()]),
     ...(repeats ? ["--repeat"] : []),
     ...Object.entries({ load, "check-each": checkEach, check }).flatMap(([flag, text]) =>
       text === null ? [] : [`--${flag}`, quoted(text)],
@@ -158,7 +154,7 @@ function headlineOf(plan: Plan, { failure, met, suspects }: Run): string {
   const coverageNote = hasProgram && met.size < plan.faults.length ? `; the program met ${metFaults}` : "";
   const exitNote = hasProgram ? `the ${plan.isService ? "check" : "program"} exited with 0; ` : "";
   if (failure === null)
-    return `PASS: ${exitNote}every acknowledged write was applied exactly once, and no read was stale${coverageNote}`;
+    return `PASS: ${exitNote}every acknowledged write was applied exactly once, and no read was stale`;
   const faultsNote = suspects.length === 0 ? coverageNote : `; that came after ${suspects.join(", ")}`;
   return `FAIL: the ${failure.of} failed: ${visible(failure.reason)}${faultsNote}`;
 }
@@ -187,9 +183,6 @@ function totalsOf({ ownClient }: Run): Record<"puts" | "gets" | "longestPauseMs"
   return { puts: puts?.count ?? 0, gets: gets?.count ?? 0, longestPauseMs: ownClient?.longestGapMs ?? 0 };
 }
 
-const unmetOf = (faults: Plan["faults"], { met }: Run): string[] =>
-  namesOf(faults).filter((name) => !met.has(name));
-
 /** Writes the page to the file of --report, and beside the logs of a failed run. Returns the first file written. */
 function writePages(context: Context, plan: Plan, run: Run, summary: Summary): string | null {
   const { headline, startCommand, verdict } = summary;
@@ -216,7 +209,7 @@ function jsonOf(plan: Plan, run: Run, summary: Summary, pageFile: string | null)
     failed: run.failure?.of ?? null,
     reason: run.failure?.reason ?? null,
     met: [...run.met],
-    missed: unmetOf(plan.faults, run),
+    missed: namesOf(plan.faults).filter((name) => !run.met.has(name)),
     after: summary.verdict === "fail" ? run.suspects : [],
     ...totalsOf(run),
     programWrites: plan.program.length === 0 ? null : run.writes.count,
@@ -230,7 +223,7 @@ function jsonOf(plan: Plan, run: Run, summary: Summary, pageFile: string | null)
 
 /** Prints the verdict as text, with the headline last. */
 function sayVerdict(context: Context, plan: Plan, run: Run, summary: Summary, pageFile: string | null): void {
-  const { failure, ownClient, writes } = run;
+  const { ownClient, writes } = run;
   const hasProgram = plan.program.length > 0;
   const hasClusterStarted = ownClient !== null;
   if (hasClusterStarted && hasProgram) {
@@ -246,9 +239,6 @@ function sayVerdict(context: Context, plan: Plan, run: Run, summary: Summary, pa
     const whose = hasProgram ? " of chaos's own client" : "";
     say(context, `checked ${checked}${whose}; the longest pause was ${longestPauseMs} ms`);
   }
-  const untried = unmetOf(possibleFaults(plan), run);
-  if (hasProgram && failure === null && untried.length > 0)
-    say(context, `not tried: ${untried.join(", ")}; use --faults all${plan.isService ? "" : " --repeat"}`);
   if (pageFile !== null) say(context, `page:  ${pageFile}`);
   for (const hint of hintsOf(summary)) say(context, hint);
   say(context, summary.headline);
@@ -303,7 +293,10 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
           ),
         )
         .option("seed", textOption("repeats the schedule of an earlier run", "a new one"))
-        .option("faults", textOption("the kinds of fault, with commas between, or all", "the first four"))
+        .option(
+          "faults",
+          textOption("the kinds of fault, with commas between", "all; without a COMMAND, the first four"),
+        )
         .option("repeat", flagOption("run COMMAND again until it has met every fault, or fails"))
         .option(
           "check",
@@ -315,7 +308,12 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
             "treat COMMAND as a service, which must pass this shell command within a minute after each fault",
           ),
         )
-        .option("load", textOption("give the service work with this shell command, which is repeated"))
+        .option(
+          "load",
+          textOption(
+            "give the service work with this shell command, which is repeated, and must succeed after each fault",
+          ),
+        )
         .option("report", textOption("write a page of what happened to this HTML file"))
         .option("nodes", { ...textOption(`the number of nodes, 3 to ${NODES_MAX}`), default: "3" })
         .option("json", jsonOption)
@@ -324,12 +322,9 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
             "It exits with 1 if the cluster or COMMAND failed, and with 3 if it could not judge.",
         )
         .example("$0 chaos --time 1m", "does the cluster keep its promises?")
+        .example("$0 chaos --repeat -- npm run e2e", "does my program survive? It gets RAFTKV_ENDPOINTS")
         .example(
-          "$0 chaos --faults all --repeat -- npm run e2e",
-          "does my program survive? It gets RAFTKV_ENDPOINTS",
-        )
-        .example(
-          '$0 chaos --faults all --load "curl -sf localhost:3000/buy" --check-each "npm run verify" -- node server.js',
+          '$0 chaos --load "curl -sS --fail-with-body localhost:3000/buy" --check-each "npm run verify" -- node server.js',
           "does my service?",
         ),
     chosen.runs(async (context, argv) => {

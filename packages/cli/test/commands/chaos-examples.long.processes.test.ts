@@ -5,7 +5,7 @@ describe("raftkv chaos", () => {
 
   for (const name of ["lock", "lease", "job", "retry", "stale-read", "watch"])
     it(`exposes the careless ${name} example with one of two seeds, and passes the mended one`, async () => {
-      const args = ["--faults=all", ...example(name)];
+      const args = example(name);
       const exposed = (more: string[]) =>
         chaos([...more, ...args, "careless"]).ends(1, /^FAIL: the program failed/m);
       await Promise.all([exposed([]).catch(() => exposed(["--seed=2"])), chaos(args).ends(0, /^PASS: /m)]);
@@ -13,8 +13,8 @@ describe("raftkv chaos", () => {
 
   it("exposes the service that makes two writes, and passes the mended one", async () => {
     await Promise.all([
-      chaos(["--faults=all", ...service(), "careless"]).ends(1, /^FAIL: the program failed: the check/m),
-      chaos(["--faults=all", ...service()]).ends(0, /^PASS: the check exited with 0/m),
+      chaos([...service(), "careless"]).ends(1, /^FAIL: the program failed: the check/m),
+      chaos(service()).ends(0, /^PASS: the check exited with 0/m),
     ]);
   });
 });

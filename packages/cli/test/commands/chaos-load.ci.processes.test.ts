@@ -1,7 +1,9 @@
 import { execFileSync } from "node:child_process";
+import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
+import { createServer } from "node:net";
 import { join } from "node:path";
-import { temporaryDirectory } from "@raftkv/kit";
+import { skipFor, temporaryDirectory, until } from "@raftkv/kit";
 import { freePorts } from "@raftkv/node";
 import { expect } from "chai";
 import { chaos, examplePath, onlyOnLinux } from "../support/chaos.js";
@@ -12,7 +14,7 @@ const KV = [process.execPath, ...RAFTKV, "kv"].map((word) => `'${word}'`).join("
 /** Runs the guide's HTTP service with its load and its check. */
 async function shop(faults: string, ...words: string[]) {
   const [port] = await freePorts(1);
-  const curl = `curl -sf --noproxy '*' 127.0.0.1:${port}`;
+  const curl = `curl -sS --fail-with-body --noproxy '*' 127.0.0.1:${port}`;
   const flags = [`--faults=${faults}`, `--load=${curl}/buy`, `--check-each=echo auditing; ${curl}/audit`];
   return chaos([...flags, "--", process.execPath, examplePath("shop"), ...words], { PORT: String(port) });
 }
@@ -38,21 +40,74 @@ describe("a service under raftkv chaos", () => {
 
   it("is blamed for the one fault after which its check fails @long", async () => {
     const run = await shop("kill-all,crash", "careless");
-    await run.ends(1, /^auditing$[^]*^FAIL: .* did not pass for 60 s, .*; that came after crash$/m);
+    await run.ends(
+      1,
+      /^\d+ tickets have \d+ bills$[^]*^FAIL: .* did not pass for 60 s, .*; that came after crash$/m,
+    );
     const page = readFileSync(/^page: +(.*)/m.exec(run.output())?.[1] ?? "", "utf8");
-    expect(page).to.include("<h2>What the check printed</h2><pre>auditing</pre>");
+    expect(page).to.match(/<h2>What the check printed<\/h2><pre>auditing[^<]*tickets have/);
   });
 
   it("is refused a load without a check", () =>
     chaos(["--load=true", "--", "true"]).ends(2, /--load needs --check-each or --check/));
 
-  it("gets no verdict if its load always fails @long", () =>
+  it("meets no fault if its load always fails, at once or after a while, and shows the load's output @long", async () => {
+    const failing = async (load: string): Promise<void> => {
+      const run = chaos([
+        `--load=echo reason; ${load}`,
+        "--check=true",
+        ...serviceOf('await client.get("k")'),
+      ]);
+      await run.ends(
+        3,
+        /^reason$[^]*^INCOMPLETE: the load .* before the first fault, and last exited with 7$/m,
+      );
+      expect(run.output()).not.to.contain("began to crash");
+    };
+    await Promise.all([failing("echo last; exit 7"), failing("sleep 8; exit 7")]);
+  });
+
+  it("fails if its load fails or hangs for good after a fault, under either check @long", async () => {
+    const breaking = async (check: string, then: string, how: string): Promise<void> => {
+      const cwd = temporaryDirectory();
+      const load = `--load=if [ -e broken ]; then echo reason; ${then}; fi`;
+      const run = chaos(["--faults=pause", load, check, ...serviceOf('await client.get("k")')], {}, cwd);
+      await until("the fault has struck", () => run.output().includes("paused the leader"));
+      writeFileSync(join(cwd, "broken"), "");
+      await run.ends(1, new RegExp(`^reason$[^]*^FAIL: .* the load .* ${how}; that came after pause$`, "m"));
+    };
+    await Promise.all([
+      breaking("--check-each=true", "exit 7", "last exited with 7"),
+      breaking("--check=true", "sleep 1000", "hung"),
+    ]);
+  });
+
+  it("passes with a load that runs for ever @long", () =>
     chaos([
       "--faults=kill-all",
-      "--load=echo no; exit 7",
+      "--load=sleep 1000",
       "--check-each=true",
       ...serviceOf('await client.get("k")'),
-    ]).ends(3, /^INCOMPLETE: the load failed from start to end: it last exited with 7, and printed: no$/m));
+    ]).ends(0, /^PASS/m));
+
+  it("gets no verdict without a request, even if its check makes one through an IPv6 socket @long", async function () {
+    const server = createServer().listen(0, "::ffff:127.0.0.1");
+    skipFor(
+      this,
+      await once(server, "listening").then(
+        () => null,
+        () => "the machine has no IPv6",
+      ),
+    );
+    server.close();
+    const url =
+      '"http://[::ffff:127.0.0.1]:" + process.env.RAFTKV_ENDPOINTS.split(":").pop() + "/kv/?prefix"';
+    const check = `--check-each='${process.execPath}' -e 'fetch(${url}).then((r) => process.exit(r.ok ? 0 : 1))'`;
+    await chaos(["--faults=kill-all", check, ...serviceOf("")]).ends(
+      3,
+      /check passed[^]*^INCOMPLETE: the program made no request/m,
+    );
+  });
 
   it("is frozen alone, although its load calls the cluster too @long", () =>
     chaos([
@@ -61,14 +116,6 @@ describe("a service under raftkv chaos", () => {
       "--check-each=true",
       ...serviceOf('await client.get("k")'),
     ]).ends(0, /freeze ended\n[^]*^PASS/m));
-
-  it("gets no verdict if its load needs a while to fail @long", () =>
-    chaos([
-      "--faults=kill-all",
-      "--load=sleep 2; exit 7",
-      "--check-each=true",
-      ...serviceOf('for (;; await sleep(100)) await client.put("k", "v").catch(() => {})'),
-    ]).ends(3, /^INCOMPLETE: the load failed from start to end/m));
 
   for (const flag of ["check-each", "check"])
     it(`gets no verdict without a request, even if --${flag} makes some @long`, () =>

@@ -88,32 +88,42 @@ describe("raftkv chaos", () => {
     const args = ["--faults=lose-replies", ...example("retry")];
     await Promise.all([
       chaos([...args, "careless"]).ends(1, /^FAIL: the program failed: .* after lose-replies$/m),
-      chaos(args).ends(0, /^not tried: kill-leader[^]*^PASS: the program exited with 0/m),
+      chaos(args).ends(0, /^PASS: the program exited with 0/m),
     ]);
   });
 
   it("gives no verdict on a program that never connects, although etcdctl would have found the cluster", () =>
-    chaos(["--faults=all", "--repeat", ...script('test "$ETCDCTL_ENDPOINTS" = "$RAFTKV_ENDPOINTS"')]).ends(
+    chaos(["--repeat", ...script('test "$ETCDCTL_ENDPOINTS" = "$RAFTKV_ENDPOINTS"')]).ends(
       3,
       /^INCOMPLETE: the program never connected/m,
     ));
 
-  for (const [title, env, byPath] of [
-    ["and from one that a script of 0.9.0 calls by its path", {}, "unset"],
-    ["but replaces the caller's variable", { ETCDCTL_ENDPOINTS: "real.invalid:2379" }, "127"],
-  ] as const)
-    it(`keeps its variable from an etcdctl that has --endpoints, ${title}`, async () => {
-      const bin = temporaryDirectory();
-      writeFileSync(join(bin, "etcdctl"), '#!/bin/sh\necho "$1 ${ETCDCTL_ENDPOINTS:-unset}"\n', {
-        mode: 0o755,
-      });
-      const run = chaos(script(`etcdctl get; etcdctl put --endpoints x; ${bin}/etcdctl del`), {
-        ETCDCTL_ENDPOINTS: "",
-        ...env,
-        PATH: `${bin}:${process.env["PATH"]}`,
-      });
-      await run.ends(3, new RegExp(`^get 127[^]*^put unset$[^]*^del ${byPath}`, "m"));
+  it("gives no verdict on a program that ends before it has met every fault, which by default are all", () =>
+    chaos(script('"$@" kv put k v')).ends(
+      3,
+      /^again: (?!.*--faults).*\nINCOMPLETE: .* kill-leader, .* lose-replies, freeze, lag: add --repeat, .* --faults$/m,
+    ));
+
+  it("gives no verdict on a program that has met only one of two faults @long", async () => {
+    const cwd = temporaryDirectory();
+    const program = script('"$@" kv watch k & until [ -e over ]; do sleep 0.05; done');
+    const run = chaos(["--faults=kill-leader,pause", ...program], {}, cwd);
+    await until("a fault has struck", () => /(killed|paused) the leader/.test(run.output()));
+    writeFileSync(join(cwd, "over"), "");
+    await run.ends(3, /^INCOMPLETE: the program ended before it met (kill-leader|pause): /m);
+  });
+
+  it("keeps its variable from an etcdctl that has --endpoints, and replaces the caller's", async () => {
+    const bin = temporaryDirectory();
+    writeFileSync(join(bin, "etcdctl"), '#!/bin/sh\necho "$1 ${ETCDCTL_ENDPOINTS:-unset}"\n', {
+      mode: 0o755,
     });
+    const run = chaos(script(`etcdctl get; etcdctl put --endpoints x; ${bin}/etcdctl del`), {
+      ETCDCTL_ENDPOINTS: "real.invalid:2379",
+      PATH: `${bin}:${process.env["PATH"]}`,
+    });
+    await run.ends(3, /^get 127[^]*^put unset$[^]*^del 127/m);
+  });
 
   it("works with a team's wrapper that passes --endpoints", async () => {
     const bin = temporaryDirectory();

@@ -1,28 +1,31 @@
 // Runs the shell commands that call a running service: that of --load, and that of --check-each. No fault is aimed at
 // them, and only the last lines of their output are kept.
-import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Context } from "../../base/context.js";
 import { Child } from "../../child/child.js";
 import { waitUntil } from "../../cluster-dir/wait.js";
 import { FileTap } from "./file-tap.js";
-import { CANNOT_RUN, GRACE_MS, UP_MS } from "./supervisor.js";
+import { CANNOT_RUN, GRACE_MS } from "./supervisor.js";
 import { keepLast } from "./timeline.js";
 
-/** The command of --check-each is tried again and again, and must pass within this time. */
+/** The load and --check-each are tried again and again, and each must pass within this time. */
 export const CHECK_LIMIT_MS = 60_000;
 const CHECK_PAUSE_MS = 1_000;
 /** The load's current run may end by itself within this time, so that it can note the answer to its request. */
 const LAST_RUN_MS = 1_000;
+/** A load that has run this long without an end is taken to run for ever. */
+const ENDLESS_MS = 15_000;
 /**
  * A shell repeats the load, since a `Child` for each `curl` would start a guard process each time. `$0` is the load's
- * command, and `$1` is the start of the paths of three files:
+ * command, and `$1` is the start of the paths of these files:
  * - `$1.on` is made by us, and the loop ends when we remove it.
- * - `$1.passed` exists once any run has exited with 0.
+ * - `$1.run` is made as a run begins, and becomes `$1.passed` if that exits with 0. Both have its start as their time.
  * - `$1.failed` holds the exit code of the latest run that has failed.
  */
 const LOOP = `while [ -e "$1.on" ]; do
-  if /bin/sh -c "$0"; then : >"$1.passed"; else echo $? >"$1.failed"; fi; sleep 0.1
+  : >"$1.run"
+  if /bin/sh -c "$0"; then mv -f "$1.run" "$1.passed"; else echo $? >"$1.failed"; fi; sleep 0.1
 done </dev/null`;
 
 export class Callers {
@@ -33,8 +36,8 @@ export class Callers {
   /** The running shells, each with the promise of its exit code. */
   readonly #running = new Map<Child, Promise<number>>();
   #load: Child | null = null;
-  #hasLoadWorked = false;
-  #loadFailure: string | null = null;
+  /** Whether a run of the load has been seen to exit with 0. From then on, one that does not end has hung. */
+  #hasLoadPassed = false;
 
   constructor(context: Context, directory: string) {
     this.#context = context;
@@ -45,31 +48,39 @@ export class Callers {
     return [...this.#running.keys()].flatMap((child) => child.pids);
   }
 
-  /** Says how the load has failed from start to end, or is null if it has not. */
-  get loadFailure(): string | null {
-    return this.#hasLoadWorked ? null : this.#loadFailure;
-  }
-
   startLoad(command: string): void {
     const path = join(this.#directory, "load");
-    rmSync(`${path}.failed`, { force: true });
     writeFileSync(`${path}.on`, "");
     this.#load = this.#start([LOOP, command, path], this.output.load);
+  }
+
+  /**
+   * Waits until a run of the load that begins from now on has succeeded, the load proves endless, or `over` fires, and
+   * then returns null. After a minute it returns how the load has failed.
+   */
+  async awaitLoad(over: AbortSignal): Promise<string | null> {
+    if (this.#load === null) return null;
+    const path = join(this.#directory, "load");
+    const timeOf = (name: string) => statSync(`${path}.${name}`, { throwIfNoEntry: false })?.mtimeMs ?? NaN;
+    const sinceMs = Date.now();
+    const hasPassed = (): boolean => timeOf("passed") > sinceMs;
+    const isEndless = (): boolean => !this.#hasLoadPassed && Date.now() - timeOf("run") > ENDLESS_MS;
+    const works = await waitUntil(() => hasPassed() || isEndless() || over.aborted, {
+      limitMs: CHECK_LIMIT_MS,
+    });
+    this.#hasLoadPassed ||= hasPassed();
+    if (works) return null;
+    const hasFailed = timeOf("failed") > sinceMs;
+    await this.stopLoad();
+    return hasFailed ? `last exited with ${readFileSync(`${path}.failed`, "utf8").trim()}` : "hung";
   }
 
   async stopLoad(): Promise<void> {
     const load = this.#load;
     if (load === null) return;
     this.#load = null;
-    const path = join(this.#directory, "load");
-    const startedMs = statSync(`${path}.on`).mtimeMs;
-    rmSync(`${path}.on`);
-    const hasEnded = await waitUntil(() => !this.#running.has(load), { limitMs: LAST_RUN_MS });
-    const failed = statSync(`${path}.failed`, { throwIfNoEntry: false });
-    // A load that never ends by itself has worked if it has stayed up as long as a service must.
-    const hasStayedUp = !hasEnded && Date.now() - (failed?.mtimeMs ?? startedMs) > UP_MS;
-    this.#hasLoadWorked ||= hasStayedUp || existsSync(`${path}.passed`);
-    if (failed) this.#loadFailure = `it last exited with ${readFileSync(`${path}.failed`, "utf8").trim()}`;
+    rmSync(join(this.#directory, "load.on"));
+    await waitUntil(() => !this.#running.has(load), { limitMs: LAST_RUN_MS });
     load.terminate();
     await this.#running.get(load);
   }

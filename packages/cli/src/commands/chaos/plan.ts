@@ -26,9 +26,6 @@ export const isProgramFault = (kind: string): boolean => !FAULTS.some(({ name })
 export const hasProgramFaults = ({ faults }: Plan): boolean =>
   faults.some(({ name }) => isProgramFault(name));
 
-/** Returns whether every chosen kind of fault must be tested, as with --repeat or a check. Otherwise one is enough. */
-export const mustMeetAll = ({ isService, repeats }: Plan): boolean => repeats || isService;
-
 export interface Failure {
   /** Who is to blame, or null if that is unknown. */
   readonly of: "cluster" | "program" | null;

@@ -21,16 +21,14 @@ const SPARE_FOLDERS = ["/var/tmp", "/dev/shm", "."];
 /**
  * Returns the variables that lead a program to the scratch cluster. etcdctl exits if it gets both its variable and
  * `--endpoints`, which a program or a team's own wrapper may add. It accepts the flag twice, so our wrapper in
- * `directory` passes the flag. Only a script that names the variable gets the variable.
- * @param namesEtcdctl the program gets the variable too, for an etcdctl that it calls by its path.
+ * `directory` passes the flag. Behind it, only a script that names the variable gets the variable.
  */
 export function programEnvironment(
   { cwd, env }: Context,
   endpoints: string,
   directory: string,
-  namesEtcdctl: boolean,
 ): Record<string, string> {
-  const variables = { RAFTKV_ENDPOINTS: endpoints, ...(namesEtcdctl && { ETCDCTL_ENDPOINTS: endpoints }) };
+  const variables = { RAFTKV_ENDPOINTS: endpoints, ETCDCTL_ENDPOINTS: endpoints };
   const folders = env["PATH"]?.split(delimiter) ?? [];
   const etcdctl = folders.map((folder) => resolve(cwd, folder, "etcdctl")).find(isProgram);
   if (etcdctl === undefined) return variables;
@@ -46,7 +44,7 @@ export function programEnvironment(
   ];
   mkdirSync(bin);
   // The variable stands in for a wrapper that cannot run, or etcdctl would use its default address.
-  if (!install(join(bin, "etcdctl"), lines.join("\n"))) return { ...variables, ETCDCTL_ENDPOINTS: endpoints };
+  if (!install(join(bin, "etcdctl"), lines.join("\n"))) return variables;
   return { ...variables, PATH: [bin, ...folders].join(delimiter) };
 }
 

@@ -10,9 +10,8 @@ import { planRound } from "../../chaos/schedule.js";
 import type { PlannedFault } from "../../chaos/schedule.js";
 import { waitUntil } from "../../cluster-dir/wait.js";
 import type { Calms } from "./calms.js";
-import type { CheckEach } from "./check-each.js";
 import type { FaultPlayer } from "./fault-player.js";
-import { hasProgramFaults, isProgramFault, mustMeetAll } from "./plan.js";
+import { hasProgramFaults, isProgramFault } from "./plan.js";
 import { SETTLE_MS } from "./stage.js";
 import type { Stage } from "./stage.js";
 
@@ -25,8 +24,8 @@ const PATIENCE_MS = 120_000;
 export interface RoundsOptions {
   readonly player: FaultPlayer;
   readonly calms: Calms;
-  /** It is null without --check-each. */
-  readonly checkEach: CheckEach | null;
+  /** Judges a service by its load and --check-each. */
+  readonly afterFault: () => Promise<void> | undefined;
   /** Fires `faultsOver`. */
   readonly endFaults: () => void;
 }
@@ -36,8 +35,9 @@ type Turn = PlannedFault<ProgramTarget> & { readonly restMs: number };
 
 export async function playRounds(stage: Stage, options: RoundsOptions): Promise<void> {
   const { faultsOver, met, plan, rest, timeline } = stage;
-  const { calms, checkEach, endFaults, player } = options;
+  const { afterFault, calms, endFaults, player } = options;
   const hasProgram = plan.program.length > 0;
+  const endsWhenMet = plan.isService || plan.repeats;
   const random = new Random(plan.seed);
   const beganMs = timeline.nowMs();
   let lastCalmMs = beganMs;
@@ -49,13 +49,11 @@ export async function playRounds(stage: Stage, options: RoundsOptions): Promise<
     for (const turn of round) {
       await rest(turn.restMs + settleMs - restedMs);
       if (faultsOver.aborted) return;
-      const kind = turn.nemesis.name;
-      if (checkEach !== null) checkEach.latestFault = kind;
       const undoneMs = await player.play(turn);
-      await checkEach?.run();
-      settleMs = isProgramFault(kind) ? SETTLE_MS : 0;
+      await afterFault();
+      settleMs = isProgramFault(turn.nemesis.name) ? SETTLE_MS : 0;
       restedMs = timeline.nowMs() - undoneMs;
-      if (mustMeetAll(plan) && met.size === plan.faults.length) return;
+      if (endsWhenMet && met.size === plan.faults.length) return;
       // Leases expire during the long faults at the program too, so a round with those needs no calm within it.
       const mayCalm = hasProgram && (!hasProgramFaults(plan) || turn === round.at(-1));
       if (mayCalm && timeline.nowMs() - lastCalmMs >= CALM_EVERY_MS) {
@@ -64,7 +62,7 @@ export async function playRounds(stage: Stage, options: RoundsOptions): Promise<
       }
     }
     if (hasProgramFaults(plan)) await rest(SETTLE_MS);
-    if (mustMeetAll(plan) && rounds >= ROUNDS_MAX && timeline.nowMs() - beganMs >= PATIENCE_MS) return;
+    if (endsWhenMet && rounds >= ROUNDS_MAX && timeline.nowMs() - beganMs >= PATIENCE_MS) return;
     // The watch for --time begins only after the first round. It runs beside the later ones, and cuts them short.
     if (!hasProgram && rounds === 1) void untilTimeIsUp(stage).then(endFaults);
   }

@@ -24,7 +24,6 @@ import { Calms } from "./calms.js";
 import { FaultPlayer } from "./fault-player.js";
 import { OWN_CLIENT_NAME, findInterference } from "./interference.js";
 import { OwnClient } from "./own-client.js";
-import { hasProgramFaults } from "./plan.js";
 import type { Failure, Plan } from "./plan.js";
 import { programEnvironment } from "./program-environment.js";
 import { ProgramRequests } from "./program-requests.js";
@@ -58,11 +57,6 @@ export class Run {
   readonly #reporter: Reporter;
   /** It bundles what the parts of a run share. */
   readonly #stage: Stage;
-  /**
-   * Whether the program gets ETCDCTL_ENDPOINTS. That variable breaks `etcdctl --endpoints`, which worked in 0.9.0.
-   * So it is set only if the caller has set it too, or if a fault is aimed at the program, which 0.9.0 could not do.
-   */
-  readonly #setsEtcdctlEndpoints: boolean;
   /** This fires when the faults are done, the program has ended, or anything has failed. No fault begins after it. */
   readonly #faultsOver = new AbortController();
   /** This fires in `#endEarly`, or else just before the cluster is closed. Nothing counts as a failure after it. */
@@ -82,7 +76,6 @@ export class Run {
     this.#plan = plan;
     this.#context = { ...context, env };
     this.#reporter = reporter;
-    this.#setsEtcdctlEndpoints = Boolean(context.env["ETCDCTL_ENDPOINTS"]) || hasProgramFaults(plan);
     // The cluster reports a node that has exited by itself without a blame, and a failure of our own proxies with null.
     const onBroken = (what: string, blame?: null): void =>
       this.#endEarly(what, blame === undefined ? this.#blameForErrors : NOBODY);
@@ -106,7 +99,7 @@ export class Run {
     return this.#program?.recorder.isRecording === true;
   }
 
-  /** Returns the last lines of the check that has failed. */
+  /** Returns the last lines of the check or load that has failed. */
   get checkOutput(): readonly string[] {
     return this.#program?.checkOutput ?? [];
   }
@@ -114,11 +107,9 @@ export class Run {
   /** Returns the kinds of fault that may explain the failure. */
   get suspects(): string[] {
     const hasProgramFailed = this.failure?.of === "program";
-    const checkEach = this.#program?.checkEach;
-    // --check-each has passed before the latest fault, so only that one counts.
-    if (hasProgramFailed && checkEach?.isJudging)
-      return checkEach.latestFault === null ? [] : [checkEach.latestFault];
     const { faults, runs } = this.timeline.spans;
+    // The service has passed its load or --check-each before the latest fault, so only that one counts.
+    if (hasProgramFailed && this.#program?.isJudgedByFault) return faults.slice(-1).map(({ kind }) => kind);
     // A plain program has failed in its last run, so only the faults during that run count.
     const failedRun = hasProgramFailed && !this.#plan.isService ? runs.at(-1) : undefined;
     const fromMs = failedRun?.start ?? 0;
@@ -160,7 +151,7 @@ export class Run {
 
   /** Makes a run without a failure INCOMPLETE if it has tested too little. */
   #settleVerdict(): void {
-    const reason = whyUntested(this.#stage, this.#program?.callers ?? null);
+    const reason = whyUntested(this.#stage);
     if (reason !== null) this.failure ??= { of: NOBODY, reason };
   }
 
@@ -204,7 +195,7 @@ export class Run {
 
   #newProgram(calms: Calms): ProgramUnderTest {
     const endpoints = this.#links.endpoints.join();
-    const added = programEnvironment(this.#context, endpoints, this.cluster.dir, this.#setsEtcdctlEndpoints);
+    const added = programEnvironment(this.#context, endpoints, this.cluster.dir);
     return new ProgramUnderTest(this.#stage, {
       context: { ...this.#context, env: { ...this.#context.env, ...added } },
       calms,
@@ -256,7 +247,7 @@ export class Run {
     });
     const endFaults = (): void => this.#faultsOver.abort();
     const play = (): Promise<void> =>
-      playRounds(this.#stage, { player, calms, checkEach: program?.checkEach ?? null, endFaults });
+      playRounds(this.#stage, { player, calms, afterFault: () => program?.judge(), endFaults });
     if (program === null) await play();
     else {
       await program.prepareForFaults();
