@@ -48,7 +48,7 @@ describe(`the survivor of a cluster of ${RELEASE.version}`, () => {
       check: () => TODAY.command(["node", "start", ...settings, "--check"]),
       force: () => must(released, "admin", "force-new-cluster", "--data-dir", dataDir, "--yes"),
       recover: () => must(TODAY, "recover", ...settings, "--yes"),
-      async expectServed(): Promise<void> {
+      expectServed: async (): Promise<void> => {
         cluster.builds.delete("n1");
         await cluster.launch("n1");
         const alone = await cluster.connect({ endpoints: [cluster.endpoint("n1")] });

@@ -66,7 +66,7 @@ export function whyNotAllowed({ answers, end, logs, record }: Evidence): Recover
   }
 
   // The survivor counts even while it is stopped, because starting it is then all that the cluster needs.
-  const mayStart = !record.removed && record.olderCopy === undefined;
+  const mayStart = !record.removed && !record.unfinished && record.olderCopy === undefined;
   const present = [...(mayStart ? [record] : []), ...survivors];
   const isMajority = (ids: readonly string[]): boolean =>
     present.filter(({ serverId }) => ids.includes(serverId)).length >= majority(ids.length);
