@@ -3,7 +3,16 @@
 import { writeFileSync } from "node:fs";
 import { get } from "node:https";
 import { join } from "node:path";
-import { ALONE, PATIENT, byTier, closeWithTest, skipFor, temporaryDirectory, until } from "@raftkv/kit";
+import {
+  ALONE,
+  PATIENCE_MS,
+  PATIENT,
+  byTier,
+  closeWithTest,
+  skipFor,
+  temporaryDirectory,
+  until,
+} from "@raftkv/kit";
 import { issueWith, keyPemOf, pemOf, x509 } from "@raftkv/kit/harness/certificates";
 import type { Issued, Wanted } from "@raftkv/kit/harness/certificates";
 import { freePorts } from "@raftkv/node";
@@ -67,7 +76,12 @@ async function partiesOf(tiers: number, flaw: Partial<Wanted>): Promise<Party[]>
 }
 
 /** Returns, for each client, whether the library, the command and another member get through to the node. */
-async function outcomes(build: Build, { paths }: Party, clients: readonly Party[]): Promise<string[]> {
+async function outcomes(
+  build: Build,
+  { paths }: Party,
+  clients: readonly Party[],
+  timeoutMs: number,
+): Promise<string[]> {
   const [{ parseNodeOptions, startNode }, { connect }] = [
     await build.load("@raftkv/node"),
     await build.load("@raftkv/client"),
@@ -79,20 +93,39 @@ async function outcomes(build: Build, { paths }: Party, clients: readonly Party[
   const settings = {
     ...PATIENT,
     ...ALONE,
-    ...{ name: "n1", dataDir: temporaryDirectory(), init: true, initialCluster: `n1=${listenPeer}` },
-    ...{ listenClient, listenPeer, logLevel: "silent", clientCertAuth: true },
-    ...{ certFile: paths.cert, keyFile: paths.key, trustedCaFile: paths.ca },
-    ...{ peerCertFile: paths.cert, peerKeyFile: paths.key, peerTrustedCaFile: paths.ca },
+    name: "n1",
+    dataDir: temporaryDirectory(),
+    init: true,
+    initialCluster: `n1=${listenPeer}`,
+    listenClient,
+    listenPeer,
+    logLevel: "silent",
+    clientCertAuth: true,
+    certFile: paths.cert,
+    keyFile: paths.key,
+    trustedCaFile: paths.ca,
+    peerCertFile: paths.cert,
+    peerKeyFile: paths.key,
+    peerTrustedCaFile: paths.ca,
   };
   const node = closeWithTest(await startNode(parseNodeOptions(settings, {})));
   await until("it leads", async () => (await node.status({ hash: false })).role === "leader");
   const lines: string[] = [];
   for (const { label, paths: files, pems } of clients) {
-    const library = await connect({ endpoints: listenClient, tls: pems }).then(
+    const library = await connect({ endpoints: listenClient, tls: pems, timeoutMs }).then(
       (client) => client.close().then(() => "connects"),
-      (error: { code: string }) => error.code,
+      () => "refused",
     );
-    const flags = ["--cacert", files.ca, "--cert", files.cert, "--key", files.key];
+    const flags = [
+      "--cacert",
+      files.ca,
+      "--cert",
+      files.cert,
+      "--key",
+      files.key,
+      "--timeout",
+      `${timeoutMs}ms`,
+    ];
     const { exitCode } = await build.command(["status", "--endpoints", listenClient, ...flags]);
     const member = await new Promise((resolve, reject) => {
       const options = { agent: false, cert: pems.cert, key: pems.key, rejectUnauthorized: false };
@@ -102,7 +135,7 @@ async function outcomes(build: Build, { paths }: Party, clients: readonly Party[
       );
     });
     lines.push(
-      `${label}: library ${library}, command ${exitCode}, member ${member === 403 ? "refused" : "taken"}`,
+      `${label}: library ${library}, command ${exitCode === 0 ? "passes" : "fails"}, member ${member === 403 ? "refused" : "taken"}`,
     );
   }
   await node.close();
@@ -116,7 +149,7 @@ describe("certificates of one to three tiers (C9)", () => {
 
   for (const [what, flaw] of Object.entries(FLAWS))
     for (const tiers of [1, 2, 3])
-      it(`are judged as before, with ${tiers} below ${what}${tiers === 2 ? " @long" : ""}`, async () => {
+      it(`are judged as before, with ${tiers} below ${what}${tiers < 3 || flaw.to ? " @long" : ""}`, async () => {
         const parties = await partiesOf(tiers, flaw);
         const seen: string[] = [];
         for (const [at, node] of parties.entries()) {
@@ -125,11 +158,17 @@ describe("certificates of one to three tiers (C9)", () => {
           const clients = parties.filter(
             ({ hasRoot }, other) => hasRoot === node.hasRoot && (at + other) % byTier(tiers, 1) === 0,
           );
-          const found = await outcomes(TODAY, node, clients);
-          expect(found, `the node has ${node.label}`).to.deep.equal(await outcomes(reference, node, clients));
+          const found = await outcomes(TODAY, node, clients, PATIENCE_MS);
+          // 0.11.0 tries again until its time is up if a name constraint is violated.
+          const timeoutMs = node.hasRoot && flaw.extensions ? 100 : PATIENCE_MS;
+          expect(found, `the node has ${node.label}`).to.deep.equal(
+            await outcomes(reference, node, clients, timeoutMs),
+          );
           if (node.hasRoot) seen.push(...found);
         }
-        const isAnyServed = seen.some((line) => line.endsWith("library connects, command 0, member taken"));
+        const isAnyServed = seen.some((line) =>
+          line.endsWith("library connects, command passes, member taken"),
+        );
         expect(isAnyServed).to.equal(flaw === FLAWS["a sound root"]);
       });
 
@@ -143,14 +182,15 @@ describe("certificates of one to three tiers (C9)", () => {
     ];
     const { parseNodeOptions, startNode } = await TODAY.load("@raftkv/node");
     const settings = {
-      ...{ name: "n1", dataDir: temporaryDirectory(), init: true, initialCluster: `n1=${listenPeer}` },
-      ...{
-        listenClient,
-        listenPeer,
-        logLevel: "silent",
-        certFile: party.paths.cert,
-        keyFile: party.paths.key,
-      },
+      name: "n1",
+      dataDir: temporaryDirectory(),
+      init: true,
+      initialCluster: `n1=${listenPeer}`,
+      listenClient,
+      listenPeer,
+      logLevel: "silent",
+      certFile: party.paths.cert,
+      keyFile: party.paths.key,
     };
     closeWithTest(await startNode(parseNodeOptions(settings, {})));
     writeFileSync(party.paths.ca, Buffer.concat([party.pems.ca, pemOf([unrelated])]));

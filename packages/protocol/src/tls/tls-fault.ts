@@ -11,9 +11,12 @@ export interface TlsFault {
   readonly why: string;
 }
 
-/** The Node.js error codes for a certificate that fails OpenSSL's verification or the host name check. */
+/**
+ * The Node.js error codes for a certificate that fails OpenSSL's verification or the host name check. `UNSPECIFIED`
+ * stands for the faults without a code of their own, such as a violated name constraint.
+ */
 const UNTRUSTED =
-  /^(?:UNABLE_TO_|CERT_|CRL_|SELF_SIGNED_|DEPTH_ZERO_|INVALID_(?:CA|PURPOSE)$|PATH_LENGTH_|ERR_TLS_CERT_)/;
+  /^(?:UNABLE_TO_|CERT_|CRL_|SELF_SIGNED_|DEPTH_ZERO_|INVALID_(?:CA|PURPOSE)$|PATH_LENGTH_|UNSPECIFIED$|ERR_TLS_CERT_)/;
 /** The peer's alerts: `tlsv13 alert certificate required`, `tlsv1 alert unknown ca`, `sslv3 alert bad certificate`. */
 const REFUSED = / alert ((?:[a-z]+ )*(?:certificate|unknown ca)(?: [a-z]+)*)/i;
 /** OpenSSL's messages for data that is not TLS. The error code is often just EPROTO, so the message is matched. */
