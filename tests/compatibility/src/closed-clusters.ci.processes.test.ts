@@ -41,7 +41,7 @@ function fromFolder(...newFlags: string[]): Start {
 
 const embedded: Start = async (build, folder, name, members) => {
   const entry = pathToFileURL(join(build.executable, "../../dist/server/embed.js"));
-  const { embedNode } = (await import(entry.href)) as { embedNode(options: object): ReturnType<Start> };
+  const { embedNode } = (await import(entry.href)) as { embedNode: (options: object) => ReturnType<Start> };
   const [caFile, certFile, keyFile] = ["ca", "cert", "key"].map((part) => join(folder, `${part}.pem`));
   const [dataDir, settings] = [join(folder, "data"), { logLevel: "silent" }];
   return embedNode({ name, dataDir, members, settings, tls: { caFile, certFile, keyFile } });
@@ -95,12 +95,18 @@ describe(`a cluster of ${RELEASE.version} with certificates, upgraded node by no
           ? [...userSteps, "role allow app readwrite app/ --prefix", "user grant app app"]
           : [])
           await must(`${line} ${PATIENTLY}`);
-        const settings = () =>
-          Promise.all(
-            ["auth status", "user list", "role list", "admin history"].map((line) =>
-              must(`${line} --json ${PATIENTLY}`),
-            ),
-          );
+        const settings = async (): Promise<unknown[]> => {
+          const json = async (line: string) =>
+            JSON.parse(await must(`${line} --json ${PATIENTLY}`)) as object;
+          const { keepMs, source } = (await json("admin history")) as Record<string, unknown>;
+          return [
+            keepMs,
+            source,
+            await json("auth status"),
+            await json("user list"),
+            await json("role list"),
+          ];
+        };
         const before = await settings();
 
         const read = (file: string): string => readFileSync(join(dir, "clients", "app", file), "utf8");
@@ -109,9 +115,10 @@ describe(`a cluster of ${RELEASE.version} with certificates, upgraded node by no
         const client = closeWithTest(
           await connect({ endpoints: read("endpoints"), tls, timeoutMs: PATIENCE_MS }),
         );
-        let [written, isUpgraded] = [0, false];
+        let written = 0;
+        const upgraded = new AbortController();
         const load = async (): Promise<void> => {
-          for (; !isUpgraded; written += 1) await client.put(`app/${written}`, "value");
+          for (; !upgraded.signal.aborted; written += 1) await client.put(`app/${written}`, "value");
         };
         const upgrade = async (): Promise<void> => {
           for (const [at, name] of NAMES.entries()) {
@@ -122,7 +129,7 @@ describe(`a cluster of ${RELEASE.version} with certificates, upgraded node by no
             await until("the load goes on", () => written > writtenBefore);
           }
         };
-        await Promise.all([load(), upgrade().finally(() => (isUpgraded = true))]);
+        await Promise.all([load(), upgrade().finally(() => upgraded.abort())]);
 
         expect(await client.count({ prefix: "app/" })).to.equal(written);
         expect(await settings()).to.deep.equal(before);

@@ -1,4 +1,3 @@
-import { X509Certificate } from "node:crypto";
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import { MEMBER_USER, ROOT } from "@raftkv/fsm";
@@ -69,13 +68,16 @@ export function originOfSocket(socket: Socket, memberHosts: readonly string[]): 
   const certificate = socket instanceof TLSSocket && socket.authorized ? socket.getPeerCertificate() : null;
   // A certificate with several common names yields an array, and identifies no user.
   const name: unknown = certificate?.subject?.CN;
-  const raw = certificate?.raw;
+  const x509 =
+    certificate === null || memberHosts.length === 0
+      ? undefined
+      : (socket as TLSSocket).getPeerX509Certificate();
   return {
     address: socket.remoteAddress ?? "",
     port: socket.remotePort ?? 0,
-    isCertified: raw !== undefined,
+    isCertified: certificate?.raw !== undefined,
     commonName: typeof name === "string" ? name : null,
-    isMember: raw !== undefined && memberHosts.some((host) => isServerOf(new X509Certificate(raw), host)),
+    isMember: x509 !== undefined && memberHosts.some((host) => isServerOf(x509, host)),
   };
 }
 

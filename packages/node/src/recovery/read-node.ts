@@ -4,7 +4,7 @@ import { Replay } from "../backup/replay/replay.js";
 import { DataDirectoryError } from "../base/errors.js";
 import { isWitness, openRecordOf } from "../data-dir/identity.js";
 import { partOf } from "../data-dir/move-aside.js";
-import { requireOwner } from "../data-dir/owner.js";
+import { requireOwner } from "../offline/owner.js";
 import { SurvivorLog } from "./survivor-log.js";
 
 /** Runs `read` with the state at the end of a stopped node's log, such as one that a recovery has set aside. */

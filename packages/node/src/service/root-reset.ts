@@ -9,7 +9,7 @@ import { nodeFileSystem } from "raft-ts";
 import { checkedJson, parseCheckedJson } from "../data-dir/checked-json.js";
 import { drillOf, hasDrill } from "../data-dir/drill.js";
 import { replaceFileDurably, syncDirectory } from "../data-dir/durable-file.js";
-import { requireOwner } from "../data-dir/owner.js";
+import { requireOwner } from "../offline/owner.js";
 import { WriteCall } from "./forward/call.js";
 import type { Forwarder } from "./forward/forwarder.js";
 import type { Logger } from "../log-lines/logger.js";

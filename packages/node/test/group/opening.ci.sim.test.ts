@@ -41,9 +41,9 @@ async function cutPowerAt(cluster: SimulatedCluster, leader: string, index: numb
 /** Sends all kinds of request to all nodes without a login. The returned function ends that, and lists the served ones. */
 function keepAsking(cluster: SimulatedCluster): () => Promise<string[]> {
   const served = new Set<string>();
-  let isOver = false;
+  const over = new AbortController();
   const repeat = async (what: string, isServed: () => Promise<boolean>): Promise<void> => {
-    for (let pauseMs = 0.5; !isOver; pauseMs *= 1.5) {
+    for (let pauseMs = 0.5; !over.signal.aborted; pauseMs *= 1.5) {
       // A machine without power never answers, so nobody waits for that.
       isServed().then(
         (isIt) => isIt && served.add(what),
@@ -66,11 +66,11 @@ function keepAsking(cluster: SimulatedCluster): () => Promise<string[]> {
         sessions: false,
         timeoutMs: 300,
       });
-      return Boolean(await client.put("key", "value").finally(() => client.close()));
+      return Boolean(await client.put("key", "value").finally(() => void client.close()));
     }),
   ]);
   return async () => {
-    isOver = true;
+    over.abort();
     await Promise.all([...loops, pause(500)]);
     return [...served];
   };

@@ -2,7 +2,7 @@ import { chmodSync, mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { temporaryDirectory } from "@raftkv/kit";
 import { expect } from "chai";
-import { requireOwner } from "../../dist/data-dir/owner.js";
+import { requireOwner } from "../../dist/offline/owner.js";
 import { asNobody } from "../support/as-nobody.js";
 
 describe("requireOwner", () => {

@@ -16,9 +16,15 @@ async function plan(count: number): Promise<[RawNodeOptions, ...RawNodeOptions[]
   const [dir, ports] = [temporaryDirectory(), await freePorts(2 * count)];
   const peers = ports.slice(count).map((port) => `127.0.0.1:${port}`);
   return peers.map((listenPeer, at) => ({
-    ...{ ...PATIENT, ...CERTIFICATE, logLevel: "silent", replaceAfterMs: 1_000 },
-    ...{ name: `n${at}`, dataDir: join(dir, `n${at}`), listenPeer },
-    ...{ listenClient: `0.0.0.0:${ports[at]}`, advertiseClient: `127.0.0.1:${ports[at]}` },
+    ...PATIENT,
+    ...CERTIFICATE,
+    logLevel: "silent",
+    replaceAfterMs: 1_000,
+    name: `n${at}`,
+    dataDir: join(dir, `n${at}`),
+    listenPeer,
+    listenClient: `0.0.0.0:${ports[at]}`,
+    advertiseClient: `127.0.0.1:${ports[at]}`,
     initialCluster: peers.map((peer, other) => `n${other}=${peer}`).join(),
   })) as [RawNodeOptions];
 }

@@ -6,6 +6,8 @@ const NODE_ENTRIES = ["@raftkv/node", "@raftkv/etcd/node"];
 
 /** The subjects and their words, by the file in `carried/` that records them. */
 export const REMOVED: Readonly<Record<string, readonly (readonly [string, string])[]>> = {
+  // This was never a code, but the end of a variable's name.
+  "codes.txt": [["error codes", "CLUSTER_ID"]],
   "commands.txt": [
     ["raftkv admin", "force-new-cluster"],
     [

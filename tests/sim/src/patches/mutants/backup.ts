@@ -207,7 +207,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
       "",
     ]),
     inRecover("R37", "a recovery repeats revisions", [
-      "revisionAfter(clusters, replay.store.revision) + revisionsSinceEpoch()",
+      "firstRevisionAfter(revisionAfter(clusters, replay.store.revision))",
       "replay.store.revision",
     ]),
     inRecover("R37", "an interrupted recovery forgets its new record", [
