@@ -3,7 +3,6 @@ import { invalid } from "../base/invalid.js";
 import type { Bytes } from "../base/bytes.js";
 import { checkOperation } from "./operations.js";
 import type { Operation, OperationResult, Transaction } from "./operations.js";
-import { TxnStep } from "./txn-step.js";
 import { NO_OPTIONS } from "../options/option-names.js";
 import { REQUEST_OPTIONS } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
@@ -23,20 +22,29 @@ const SLICE = 16_384;
 
 type Commit = (transaction: Transaction, options: RequestOptions) => Promise<unknown>;
 
-/** An immutable transaction builder, whose methods return a new builder. `K` is the type of its keys. */
+type Step = Operation | Txn;
+
+const EXTENDED =
+  "this transaction has been extended by if(), then() or else(), and lacks what they have added. Each returns a new " +
+  "transaction, so keep the result: txn = txn.if(…). For several variants, write a function that builds the common part";
+
+/**
+ * A transaction builder, whose methods return a new builder. The old one is then used up, so that a program which drops
+ * a result cannot commit without it. `K` is the type of its keys.
+ */
 export class Txn<K extends Bytes = Bytes> {
   readonly #commit: Commit | null;
   readonly #compares: readonly Compare[];
-  readonly #then: readonly Operation[];
-  readonly #else: readonly Operation[];
-  #step = new TxnStep();
+  readonly #then: readonly Step[];
+  readonly #else: readonly Step[];
+  #isExtended = false;
 
   /** Use `client.txn`, or `txn` for a nested transaction. */
   constructor(
     commit: Commit | null,
     compares: readonly Compare[] = [],
-    then: readonly Operation[] = [],
-    otherwise: readonly Operation[] = [],
+    then: readonly Step[] = [],
+    otherwise: readonly Step[] = [],
   ) {
     this.#commit = commit;
     this.#compares = compares;
@@ -50,23 +58,20 @@ export class Txn<K extends Bytes = Bytes> {
       if ((condition as Compare | undefined)?.range === undefined)
         throw invalid("if() takes conditions such as compare(key).version.equals(0)");
     }
-    const all = [...this.#compares, ...compares];
-    return new Txn<K>(this.#commit, all, this.#then, this.#else).#at(this.#step.next("if", compares.length));
+    return compares.length === 0 ? this : this.#next([...this.#compares, ...compares], this.#then, this.#else);
   }
 
   /** Adds operations that run if all compares hold. */
   then(...operations: readonly (Operation<K> | Txn<K>)[]): Txn<K> {
     refuseAwait(operations);
-    const then = [...this.#then, ...operations.map(toOperation)];
-    const step = this.#step.next("then", operations.length);
-    return new Txn<K>(this.#commit, this.#compares, then, this.#else).#at(step);
+    if (operations.length === 0) return this;
+    return this.#next(this.#compares, [...this.#then, ...operations.map(toStep)], this.#else);
   }
 
   /** Adds operations that run if any compare fails. */
   else(...operations: readonly (Operation<K> | Txn<K>)[]): Txn<K> {
-    const otherwise = [...this.#else, ...operations.map(toOperation)];
-    const step = this.#step.next("else", operations.length);
-    return new Txn<K>(this.#commit, this.#compares, this.#then, otherwise).#at(step);
+    if (operations.length === 0) return this;
+    return this.#next(this.#compares, this.#then, [...this.#else, ...operations.map(toStep)]);
   }
 
   /**
@@ -76,31 +81,26 @@ export class Txn<K extends Bytes = Bytes> {
   commit(options: RequestOptions = NO_OPTIONS): Promise<TxnResult<K>> {
     try {
       REQUEST_OPTIONS.check("commit", options);
+      if (this.#commit === null)
+        throw invalid("txn() creates a nested transaction, which cannot be committed: use client.txn()");
+      return this.#commit(this.build(), options) as Promise<TxnResult<K>>;
     } catch (error) {
       return Promise.reject(error);
     }
-    if (this.#commit !== null) {
-      const result = this.#commit(this.#build(), options) as Promise<TxnResult<K>>;
-      return this.#step.use() === undefined ? result : result.finally(() => this.#step.warnSoon());
-    }
-    const message = "txn() creates a nested transaction, which cannot be committed: use client.txn()";
-    return Promise.reject(invalid(message));
   }
 
+  /** A nested transaction is built only now, because it may have been extended since it was nested. */
   build(): Transaction {
-    if (this.#step.use() !== undefined) this.#step.warnSoon();
-    return this.#build();
-  }
-
-  #at(step: TxnStep): this {
-    this.#step = step;
-    return this;
-  }
-
-  #build(): Transaction {
+    if (this.#isExtended) throw invalid(EXTENDED);
+    const [then, otherwise] = [this.#then.map(toOperation), this.#else.map(toOperation)];
     const ops = (operations: readonly Operation[]) => operations.map(({ op }) => op);
-    const txn = { compares: this.#compares, then: ops(this.#then), else: ops(this.#else) };
-    return { txn, then: this.#then, else: this.#else };
+    return { txn: { compares: this.#compares, then: ops(then), else: ops(otherwise) }, then, else: otherwise };
+  }
+
+  #next(compares: readonly Compare[], then: readonly Step[], otherwise: readonly Step[]): Txn<K> {
+    if (this.#isExtended) throw invalid(EXTENDED);
+    this.#isExtended = true;
+    return new Txn<K>(this.#commit, compares, then, otherwise);
   }
 }
 
@@ -134,6 +134,10 @@ function refuseAwait(given: readonly unknown[]): void {
 /** Uses duck typing, because a transaction may come from another copy of this library. */
 function isTxn(given: Operation | Txn): given is Txn {
   return typeof (given as Partial<Txn> | null | undefined)?.build === "function";
+}
+
+function toStep(given: Step): Step {
+  return isTxn(given) ? given : checkOperation(given);
 }
 
 export function toOperation(given: Operation | Txn): Operation {
