@@ -5,7 +5,7 @@ import { invalid } from "../base/invalid.js";
 import type { Bytes } from "../base/bytes.js";
 import { WHOAMI_CALL, authChangeCall, authQueryCall } from "../calls/auth-calls.js";
 import type { Call } from "../calls/call.js";
-import { checkRangeFields, ownRange, refuseWiderRange, toKeyRange } from "../model/key-range.js";
+import { checkRangeFields, ownRange, toKeyRange } from "../model/key-range.js";
 import type { Range } from "../model/key-range.js";
 import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
 import { REQUEST_NAMES, REQUEST_OPTIONS } from "../options/options.js";
@@ -135,7 +135,6 @@ export class Auth {
       const message = `the access is ${JSON.stringify(access)}: "read", "write", "readwrite" and "append" are allowed`;
       throw invalid(message);
     }
-    refuseWiderRange("auth.allow", "opens", keys, options);
     const permission = { access, range: this.#rangeOf(keys) };
     await this.#change("allow", { kind: "roleAllow", name: toName("role", role), permission }, options);
   }

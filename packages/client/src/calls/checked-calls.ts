@@ -1,6 +1,6 @@
 import { toBytes } from "../base/bytes.js";
 import type { Bytes } from "../base/bytes.js";
-import { checkKeysAndOptions, refuseWiderRange, toKeyRange } from "../model/key-range.js";
+import { checkKeysAndOptions, toKeyRange } from "../model/key-range.js";
 import type { Range } from "../model/key-range.js";
 import { toIncrement, toLeaseId, toPutExtra, toTouchExtra } from "../model/operations.js";
 import {
@@ -51,7 +51,6 @@ export function incrementCall(key: Bytes, by: number | IncrementOptions, surplus
 }
 
 export function deleteCall(keys: Bytes | Range, options: DeleteOptions): Call {
-  refuseWiderRange("delete", "deletes", keys, options);
   checkKeysAndOptions("delete", keys, DELETE_OPTIONS, options);
   const { range, asText } = toKeyRange(keys);
   return new DeleteCall(range, options.previous === true ? asText : null);

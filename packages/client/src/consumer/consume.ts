@@ -1,8 +1,7 @@
-import { invalid } from "../base/invalid.js";
 import { toBytes } from "../base/bytes.js";
 import type { Bytes } from "../base/bytes.js";
 import { OptionNames } from "../options/option-names.js";
-import { toCount, toMilliseconds } from "../options/options.js";
+import { toCount, toFunction, toMilliseconds } from "../options/options.js";
 import { closedError } from "../requests/outcome.js";
 import { FOLLOW_NAMES, toReadPlan } from "../reading/read-plan.js";
 import type { StreamReadOptions } from "../reading/read-plan.js";
@@ -32,10 +31,9 @@ export async function consume(
   options: StreamConsumeOptions,
 ): Promise<void> {
   CONSUME_OPTIONS.check("consume", options);
-  if (typeof handler !== "function")
-    throw invalid(`the handler is ${typeof handler}: a function is expected`);
+  toFunction("the handler", handler);
   const { batchSize, follow = true, takeOverMs } = options;
-  // Unrelated fields of the caller's object, such as `limit`, must not be passed on as read options.
+  // The consumer's own options must not be passed on as read options.
   const reading = Object.entries(options).filter(([name]) => Object.hasOwn(FOLLOW_NAMES, name));
   const consumer = new Consumer({
     ...stream,

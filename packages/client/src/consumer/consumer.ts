@@ -1,5 +1,6 @@
 import { RaftKvError } from "@raftkv/protocol";
 import { delay } from "@raftkv/protocol/timers";
+import { refuseGenerator } from "../options/options.js";
 import type { Attempt, Stm } from "../recipes/stm-attempt.js";
 import { LostTransactionError, transact } from "../recipes/stm.js";
 import { OutageWarning } from "../base/outage-warning.js";
@@ -193,7 +194,7 @@ export class Consumer {
       process.emitWarning(message, { code: "RAFTKV_SLOW_HANDLER" });
     });
     try {
-      await handler(record, tx);
+      refuseGenerator("what the handler has returned", await handler(record, tx));
     } catch (error) {
       // If a request made through `tx` fails because of an outage, the consumer retries instead of stopping.
       throw tx.hasFailedWith(error) && willPass(error) ? error : new RecordFailure(error, record);

@@ -13,7 +13,6 @@ import {
   toSize,
 } from "../options/options.js";
 import type { GetOptions, RequestOptions } from "../options/options.js";
-import { warnOfOption } from "../options/refusal.js";
 import { patiently, pause, willPass } from "../base/passing.js";
 import { OutageWarning } from "../base/outage-warning.js";
 import { INNER } from "../watch/open-watch.js";
@@ -50,7 +49,6 @@ interface MirrorContext {
 
 const MIRROR_OPTIONS = new OptionNames<MirrorOptions<unknown>>(
   { ...REQUEST_NAMES, schema: true, onChange: true, onInvalid: true, maxBytes: true, consistency: true },
-  { recent: ["consistency"] },
 );
 const MAX_BYTES = 64 * 1024 * 1024;
 
@@ -102,7 +100,7 @@ export class Mirror<Value = string> implements Iterable<[key: string, value: Val
     const mirror = new Mirror(context, keys, options);
     const { signal, timeoutMs = context.timeoutMs } = options;
     try {
-      await mirror.#load({ timeoutMs, consistency: consistencyOf(options), ...(signal && { signal }) });
+      await mirror.#load({ timeoutMs, consistency: options.consistency, ...(signal && { signal }) });
     } catch (error) {
       mirror.close();
       throw error;
@@ -325,15 +323,6 @@ export class Mirror<Value = string> implements Iterable<[key: string, value: Val
     this.#end.abort(reason);
     for (const wake of this.#revisionWaiters) wake();
   }
-}
-
-/** A wrong value only causes a warning, because programs could pass any `consistency` before mirrors obeyed it. */
-function consistencyOf({ consistency = "linearizable" }: Pick<MirrorOptions, "consistency">) {
-  if (consistency === "linearizable" || consistency === "serializable") return consistency;
-  warnOfOption(
-    `mirror() ignores consistency ${JSON.stringify(consistency)}: use "linearizable" or "serializable"`,
-  );
-  return "linearizable";
 }
 
 function isCompacted(error: unknown): boolean {

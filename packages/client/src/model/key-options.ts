@@ -1,4 +1,4 @@
-// The options of the single-key methods. Each `OptionNames` checks a call's options for misspelled names at run time.
+// The options of the single-key methods. Each `OptionNames` checks a call's options for unknown names at run time.
 // It accepts the names in `ignores` silently, because programs share one options object between related calls. With
 // `mayBeCallback` it also accepts the index that `map` passes in the place of the options.
 import { INCREMENT_NAMES, PUT_NAMES } from "./operations.js";

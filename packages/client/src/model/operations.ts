@@ -12,15 +12,13 @@ import type {
 import { invalid } from "../base/invalid.js";
 import { toBytes } from "../base/bytes.js";
 import type { Bytes, KindOf } from "../base/bytes.js";
-import { checkKeysAndOptions, checkRangeFields, refuseWiderRange, toKeyRange } from "./key-range.js";
+import { checkKeysAndOptions, checkRangeFields, toKeyRange } from "./key-range.js";
 import type { CheckedRange, Range } from "./key-range.js";
 import type { KeyValue } from "./key-value.js";
 import type { Lease } from "./lease.js";
 import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
 import type { NamesOf } from "../options/option-names.js";
 import { LISTING_NAMES, WRITE_NAMES, toCount, toTtlMs } from "../options/options.js";
-import { warnOfOption } from "../options/refusal.js";
-import { warnIfLeaseOptions } from "../options/shared-ttl.js";
 import { toParts } from "./records.js";
 import type { NewRecord } from "./records.js";
 import { CONDITIONS, toFence, toMatchSeq, toStreamName } from "./stream-options.js";
@@ -71,7 +69,7 @@ export type OperationResult<K extends Bytes = Bytes> =
 export interface PutFields {
   /** Attaches the key to a lease, so that it is deleted when the lease ends. */
   readonly lease?: Lease | number | undefined;
-  /** Deletes the key after this many seconds, unless it is put again. Ignored if `lease` is set. */
+  /** Deletes the key after this many seconds, unless it is put again. It cannot be combined with `lease`. */
   readonly ttlSeconds?: number | undefined;
   /** Keeps the key's current TTL or lease. The put then fails with KEY_NOT_FOUND if the key does not exist. */
   readonly keepTtl?: boolean | undefined;
@@ -214,7 +212,6 @@ export function del<K extends Bytes>(
   keys: K | Range<K>,
   fields: DeleteFields = NO_OPTIONS,
 ): Operation<KindOf<K>> {
-  refuseWiderRange("del", "deletes", keys, fields);
   checkKeysAndOptions("del", keys, DELETE_FIELDS, fields);
   const { range, asText } = toKeyRange(keys);
   return { op: { kind: "delete", range, wantPrevious: fields.previous === true }, asText, nested: null };
@@ -243,14 +240,8 @@ export function toPutExtra(fields: PutFields): PutExtra | undefined {
       throw invalid("keepTtl cannot be combined with ttlSeconds or lease");
     return { ...PLAIN_PUT, keepLease: true, anyKey: anyKey === true };
   }
-  let ttlMs = ttlSeconds === undefined || ttlSeconds === null ? 0 : toTtlMs(ttlSeconds);
-  if (ttlMs !== 0 && toLeaseId(lease) !== 0) {
-    // This is a warning and not an error, for compatibility. In 0.1.0 `put` ignored ttlSeconds, so a program written
-    // for that version may pass one options object to both `lease` and `put`.
-    warnOfOption("ttlSeconds is ignored for a key with a lease: give only one of them");
-    ttlMs = 0;
-  }
-  if (ttlMs !== 0) warnIfLeaseOptions(fields);
+  const ttlMs = ttlSeconds === undefined || ttlSeconds === null ? 0 : toTtlMs(ttlSeconds);
+  if (ttlMs !== 0 && toLeaseId(lease) !== 0) throw invalid("ttlSeconds cannot be combined with lease");
   return ttlMs === 0 && anyKey !== true ? undefined : { ...PLAIN_PUT, ttlMs, anyKey: anyKey === true };
 }
 

@@ -4,9 +4,8 @@ import { invalid } from "../base/invalid.js";
 import { toCredentials } from "./credentials.js";
 import type { Credentials, Password } from "./credentials.js";
 import { toBytes } from "../base/bytes.js";
-import { OptionNames } from "./option-names.js";
+import { OptionNames, refuseUnknownFields } from "./option-names.js";
 import type { NamesOf } from "./option-names.js";
-import { tolerateUnknownFields } from "./refusal.js";
 import { toDialSettings } from "./dial-options.js";
 import type { SecureDial, TlsOptions } from "./tls-options.js";
 
@@ -186,9 +185,21 @@ export function toSignal(signal: AbortSignal | null | undefined): AbortSignal | 
 }
 
 export function toCallback<T>(name: string, callback: T | null | undefined): T | null {
-  if (callback === undefined || callback === null) return null;
-  if (typeof callback === "function") return callback;
-  throw invalid(`${name} is ${typeof callback}: a function is expected`);
+  return callback === undefined || callback === null ? null : toFunction(name, callback);
+}
+
+/** Refuses a generator too, because a call of one succeeds without running its body. */
+export function toFunction<T>(name: string, given: T): T {
+  if (typeof given !== "function") throw invalid(`${name} is ${typeof given}: a function is expected`);
+  refuseGenerator(name, given);
+  return given;
+}
+
+/** Recognizes both a generator function and what it returns. */
+export function refuseGenerator(name: string, given: unknown): void {
+  const tag = (given as { [Symbol.toStringTag]?: unknown } | null | undefined)?.[Symbol.toStringTag];
+  if (typeof tag === "string" && /^(?:Async)?Generator(?:Function)?$/.test(tag))
+    throw invalid(`${name} is a generator, whose body would never run: remove the *`);
 }
 
 export function toTtlMs(ttlSeconds: number): number {
@@ -221,7 +232,7 @@ export function toRoutes(routes: readonly RouteChange[]): readonly RouteChange[]
       groupId: toCount("groupId", route?.groupId ?? Number.NaN, 0),
     };
     // Routes that came from `catalog()` also have a `version` field.
-    tolerateUnknownFields("a route", route ?? {}, [...Object.keys(checked), "version"]);
+    refuseUnknownFields("a route", route ?? {}, [...Object.keys(checked), "version"]);
     return checked;
   });
 }

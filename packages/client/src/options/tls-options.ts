@@ -5,7 +5,7 @@ import { isUint8Array } from "node:util/types";
 import { RaftKvError } from "@raftkv/protocol";
 import { trusting, wholeCertificates } from "@raftkv/protocol/pem";
 import type { Bytes } from "../base/bytes.js";
-import { tolerateUnknownFields } from "./refusal.js";
+import { refuseUnknownFields } from "./option-names.js";
 
 /** The TLS settings of a client. Certificates and keys are PEM contents, not file names. */
 export interface TlsOptions {
@@ -61,7 +61,7 @@ export function toSecureDial(tls: TlsOptions | (() => TlsOptions)): () => Secure
 function readTls(tls: TlsOptions): SecureDial {
   if (typeof tls !== "object" || tls === null || "then" in tls)
     throw invalid("an object with ca, cert and key is expected, or a function that returns one");
-  tolerateUnknownFields("tls", tls, ["ca", "cert", "key", "serverName", "rejectUnauthorized"]);
+  refuseUnknownFields("tls", tls, ["ca", "cert", "key", "serverName", "rejectUnauthorized"]);
   const { rejectUnauthorized = true, serverName } = tls;
   const ca = certificatesOf("ca", tls.ca);
   const cert = certificatesOf("cert", tls.cert);

@@ -67,7 +67,7 @@ const HISTORY = {
   fold: true,
 } as const;
 
-export const HISTORY_OPTIONS = new OptionNames<HistoryOptions>(HISTORY, { recent: ["by", "fold"] });
+export const HISTORY_OPTIONS = new OptionNames<HistoryOptions>(HISTORY);
 export const UNDO_OPTIONS = new OptionNames<UndoRevisionOptions>({ ...UNDO, keys: true });
 export const UNDELETE_OPTIONS = new OptionNames<UndeleteOptions>(UNDELETE);
 export const REVERT_OPTIONS = new OptionNames<RevertOptions>({

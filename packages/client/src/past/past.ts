@@ -28,7 +28,7 @@ import { invalid } from "../base/invalid.js";
 import { readable } from "../base/key-value-forms.js";
 import type { Call } from "../calls/call.js";
 import { historyCall, revisionAtCall, undoCall, undoCheckCall } from "../calls/past-calls.js";
-import { checkKeysAndOptions, ownRange, refuseWiderRange, toKeyRange } from "../model/key-range.js";
+import { checkKeysAndOptions, ownRange, toKeyRange } from "../model/key-range.js";
 import type { Range } from "../model/key-range.js";
 import { keyFromReply } from "../model/key-value.js";
 import { NO_OPTIONS } from "../options/option-names.js";
@@ -190,7 +190,6 @@ export async function undo(
   if (toCount("the revision", revision, 0) === 0) throw invalid("undo() needs a revision, from 1");
   const { keys = { prefix: "" } } = options;
   checkKeysAndOptions("undo", keys, UNDO_OPTIONS, NO_OPTIONS);
-  refuseWiderRange("undo", "reverts", keys, {});
   const { range } = prefixedRange(context, keys);
   const query = { range, revision, fromRevision: 0, toRevision: 0, by: null, runs: { keepsUndos: false } };
   return (await takeBack(context, query, false, options)).result;
@@ -203,7 +202,6 @@ export async function undelete(
 ): Promise<UndoResult> {
   refuseOthers("undelete", UNDELETE_OPTIONS, options);
   checkKeysAndOptions("undelete", keys, UNDELETE_OPTIONS, options);
-  refuseWiderRange("undelete", "restores", keys, {});
   const { asText, range } = prefixedRange(context, keys);
   if (options.since === undefined && !isSingleKey(range))
     throw invalid('undelete() of a range needs "since", or every deletion in the history would be reverted');
@@ -222,7 +220,6 @@ export async function revert(
 ): Promise<RevertResult> {
   refuseOthers("revert", REVERT_OPTIONS, options);
   checkKeysAndOptions("revert", keys, REVERT_OPTIONS, options);
-  refuseWiderRange("revert", "reverts", keys, {});
   const { asText, range } = prefixedRange(context, keys);
   const firstRevision = toCount("fromRevision", options.fromRevision, 0);
   const lastRevision = toCount("toRevision", options.toRevision, 0);

@@ -19,9 +19,7 @@ type Answer = readonly [afterMs: number, nextMs: number | null];
  * computations run one at a time, yield to the event loop regularly, and keep only one parsed expression.
  */
 export class Calendar {
-  // `queue.schedule` keeps the next two fields here, because all queues of a client share one calendar.
-  /** The expressions that look like those of AWS or Quartz, and have already caused their one warning. */
-  readonly doubted = new Set<string>();
+  // `queue.schedule` keeps the next field here, because all queues of a client share one calendar.
   /** Limits the concurrent calls of `queue.schedule`, since thousands of replies would block the event loop (C19). */
   readonly declarations = new Slots(64);
   /** The last parsed expression. Each takes 100 KiB, and long-lived objects are garbage-collected late. */

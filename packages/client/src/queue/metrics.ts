@@ -3,7 +3,7 @@ import type { RequestOptions } from "../options/options.js";
 import { NO_OPTIONS } from "../options/option-names.js";
 import type { QueueStatus } from "./inspect.js";
 import { JOB_STATES } from "./job-info.js";
-import { CONTROL_OPTIONS } from "./queue-options.js";
+import { REQUEST_OPTIONS } from "../options/options.js";
 import type { Queue } from "./queue.js";
 
 type Sample = readonly [labels: string, value: number];
@@ -28,7 +28,7 @@ export async function queueMetrics(
   queues: readonly Pick<Queue, "name" | "namespace" | "status">[],
   options: RequestOptions = NO_OPTIONS,
 ): Promise<string> {
-  CONTROL_OPTIONS.check("queueMetrics", options);
+  REQUEST_OPTIONS.check("queueMetrics", options);
   const given: unknown = queues;
   if (!Array.isArray(given) || !queues.every((queue) => typeof Object(queue).status === "function"))
     throw invalid("queueMetrics() takes an array of queues, such as [client.queue(name)]");

@@ -1,11 +1,10 @@
 import { DEADLINE_MS_MAX, TTL_MS_MAX } from "@raftkv/protocol";
 import { invalid } from "../base/invalid.js";
 import { toBytes } from "../base/bytes.js";
-import { OptionNames } from "../options/option-names.js";
+import { OptionNames, refuseUnknownFields } from "../options/option-names.js";
 import type { NamesOf } from "../options/option-names.js";
 import { REQUEST_NAMES, toText } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
-import { warnOfOption } from "../options/refusal.js";
 import type { Stm } from "../recipes/stm-attempt.js";
 import type { Schema } from "../model/schema.js";
 import { PRIORITIES } from "./extras.js";
@@ -109,9 +108,7 @@ const JOB_NAMES: NamesOf<JobOptions> = { id: true, delayMs: true, ...JOB_AND_SCH
 const TIME_LIMIT =
   'a job\'s time limit is "timeLimitMs" of work(), whereas "timeoutMs" limits only a request';
 const TIME_HINTS = new Map(["timeout", "timeLimitMs"].map((name) => [name, TIME_LIMIT]));
-/** A misspelling of a `recent` option only warns, because older programs may have fields with such names. */
-const OF_JOBS = { recent: ["priority", "keepMs"], hints: TIME_HINTS };
-const STRICT = { isStrict: true };
+const OF_JOBS = { hints: TIME_HINTS };
 
 export const QUEUE_OPTIONS = new OptionNames<QueueOptions<unknown, unknown>>({ schema: true });
 export const JOB_OPTIONS = new OptionNames<JobOptions>(JOB_NAMES, OF_JOBS);
@@ -121,14 +118,12 @@ export const ADD_OPTIONS = new OptionNames<JobOptions & RequestOptions>(
 );
 export const WORKER_OPTIONS = new OptionNames<WorkerOptions>(
   { concurrency: true, ttlSeconds: true, onError: true, timeLimitMs: true, rate: true },
-  { recent: ["timeLimitMs", "rate"], hints: TIME_HINTS },
+  OF_JOBS,
 );
 export const SCHEDULE_OPTIONS = new OptionNames<ScheduleOptions & RequestOptions>(
   { cron: true, timeZone: true, data: true, overlap: true, ...JOB_AND_SCHEDULE_NAMES, ...REQUEST_NAMES },
-  STRICT,
 );
-export const LIST_OPTIONS = new OptionNames<JobListOptions>({ state: true, ...REQUEST_NAMES }, STRICT);
-export const CONTROL_OPTIONS = new OptionNames<RequestOptions>(REQUEST_NAMES, STRICT);
+export const LIST_OPTIONS = new OptionNames<JobListOptions>({ state: true, ...REQUEST_NAMES });
 
 /** A shorter window would be over before its permits arrive. */
 const WINDOW_MS_MIN = 100;
@@ -180,6 +175,8 @@ export function toKeepMs(value: number): number | undefined {
 
 /** Returns the same rate as a whole number of attempts in a window that is long enough. */
 export function toRate(given: Rate): Rate {
+  if (typeof given !== "object") throw invalid(`rate is ${shown(given)}: { max, perMs } is expected`);
+  refuseUnknownFields("rate", given, ["max", "perMs"]);
   const max = toPositive("rate.max", given.max);
   const perMs = toPositive("rate.perMs", inMs(given.perMs));
   const mergedWindows = Math.ceil(WINDOW_MS_MIN / perMs);
@@ -202,21 +199,6 @@ function toPositive(name: string, value: unknown): number {
   const number = ["number", "string", "bigint"].includes(typeof value) ? Number(value) : NaN;
   if (number > 0 && number < Infinity) return number;
   throw invalid(`${name} is ${shown(value)}: allowed is a number above 0`);
-}
-
-/** Checks an option that 0.3.0 ignored. Programs of that release must keep running, so a bad value only warns. */
-export function ifValid<Given, Checked>(
-  call: string,
-  value: Given | null | undefined,
-  check: (value: Given) => Checked,
-): Checked | undefined {
-  if (value === undefined || value === null) return undefined;
-  try {
-    return check(value);
-  } catch (error) {
-    warnOfOption(`${call}() ignores an option, because ${(error as Error).message}`);
-    return undefined;
-  }
 }
 
 export function toAmount(name: string, value: number, max: number): number {

@@ -3,8 +3,6 @@ import type { JobOperation } from "../model/operations.js";
 import { NO_OPTIONS } from "../options/option-names.js";
 import { REQUEST_OPTIONS, toText } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
-import { refuseOption } from "../options/refusal.js";
-import { selectsPart } from "../options/restricting-fields.js";
 import { requestOptionsOf } from "../recipes/recipe-client.js";
 import type { StreamContext } from "../reading/stream-context.js";
 import { encodeJson, toSchema } from "../model/schema.js";
@@ -35,14 +33,12 @@ import { encodeJob } from "./layout.js";
 import { nameInLine } from "./lines.js";
 import {
   ADD_OPTIONS,
-  CONTROL_OPTIONS,
   JOB_OPTIONS,
   LIST_OPTIONS,
   QUEUE_OPTIONS,
   SCHEDULE_OPTIONS,
 } from "./queue-options.js";
 import {
-  ifValid,
   toAmount,
   toChoice,
   toDuration,
@@ -61,7 +57,7 @@ import type {
 } from "./queue-options.js";
 import { declareSchedule, doubtAbout, listSchedules } from "./schedules.js";
 import type { Schedule } from "./schedules.js";
-import { Worker, warnOfMisuse } from "./worker/worker.js";
+import { Worker } from "./worker/worker.js";
 
 const ATTEMPTS_MAX = 1_000_000;
 
@@ -76,7 +72,6 @@ export class Queue<Input = unknown, Output = Input> {
   readonly namespace: string;
   readonly #context: QueueContext;
   readonly #schema: Schema<Input, Output> | null;
-  #hasWarnedOfJobAsData = false;
 
   /** Use `client.queue`. */
   constructor(
@@ -100,12 +95,9 @@ export class Queue<Input = unknown, Output = Input> {
     data: Input,
     options: JobOptions & RequestOptions = NO_OPTIONS,
   ): Promise<{ readonly id: string; readonly added: boolean }> {
-    ADD_OPTIONS.check("add", options);
-    if (!this.#hasWarnedOfJobAsData && isJobOperation(data)) {
-      this.#hasWarnedOfJobAsData = true;
-      warnOfMisuse(this.name, "add() got the result of job(), and stores it as data: pass the data itself");
-    }
-    const job = this.#newJob("add", data, options);
+    ADD_OPTIONS.check("add", options, options === data ? data : undefined);
+    if (isJobOperation(data)) throw invalid("add() got the result of job(): pass the data itself");
+    const job = this.#newJob(data, options);
     const request = requestOptionsOf(options);
     // A job's key contains its due time in the cluster's clock. Without a delay, a stale reading of that clock is
     // enough. An `earliestMs` of 0 means that there is no reading yet.
@@ -131,8 +123,8 @@ export class Queue<Input = unknown, Output = Input> {
    * @throws {RaftKvError} INVALID_ARGUMENT or INVALID_VALUE.
    */
   job(data: Input, options: JobOptions = NO_OPTIONS): JobOperation {
-    JOB_OPTIONS.check("job", options);
-    const operation = jobOperation(this.#context, this.#newJob("job", data, options));
+    JOB_OPTIONS.check("job", options, options === data ? data : undefined);
+    const operation = jobOperation(this.#context, this.#newJob(data, options));
     this.#refreshSoon();
     return operation;
   }
@@ -210,11 +202,6 @@ export class Queue<Input = unknown, Output = Input> {
 
   /** Removes the dead, the done or all jobs, in several transactions, and returns their number. Fails like `put`. */
   async purge(which: "dead" | "done" | "all", options: RequestOptions = NO_OPTIONS): Promise<number> {
-    const filterOption = Object.keys(Object(options) as object).find(
-      (name) => name !== "prefix" && selectsPart(options, name),
-    );
-    if (filterOption !== undefined)
-      refuseOption(`purge() has no option "${filterOption}": it removes all such jobs`);
     REQUEST_OPTIONS.check("purge", options);
     if (which !== "dead" && which !== "done" && which !== "all")
       throw invalid(`purge() takes "dead", "done" or "all", not ${JSON.stringify(which)}`);
@@ -248,12 +235,9 @@ export class Queue<Input = unknown, Output = Input> {
     const extras: Extras = { priority: toPriority(priority), keepMs: toKeepMs(keepMs), overlap };
     const job = encodeJob(this.#checkedJob(data, { attempts, backoffMs }, extras));
     const declaration = { cron, timeZone: toText("timeZone", timeZone), job };
-    const { declarations, doubted } = this.#context.calendar;
+    const { declarations } = this.#context.calendar;
     const doubt = doubtAbout(cron);
-    if (doubt !== null && !doubted.has(cron)) {
-      doubted.add(cron);
-      warnOfMisuse(this.name, `the cron expression ${JSON.stringify(cron)} ${doubt}`);
-    }
+    if (doubt !== null) throw invalid(`the cron expression ${JSON.stringify(cron)} ${doubt}`);
     const key = toName("schedule's name", name);
     const request = requestOptionsOf(options);
     return declarations.run(() => declareSchedule(this.#context, key, declaration, request), request);
@@ -276,11 +260,10 @@ export class Queue<Input = unknown, Output = Input> {
     if (!clock.isFresh) clock.refresh().catch(() => {});
   }
 
-  /** `ifValid` warns of a bad value and ignores it, because programs for 0.3.0 could pass anything in these options. */
-  #newJob(call: string, data: Input, options: JobOptions): NewJob {
+  #newJob(data: Input, options: JobOptions): NewJob {
     return this.#checkedJob(data, options, {
-      priority: ifValid(call, options.priority, toPriority),
-      keepMs: ifValid(call, options.keepMs, toKeepMs),
+      priority: toPriority(options.priority ?? "normal"),
+      keepMs: toKeepMs(options.keepMs ?? 0),
       trace: currentTrace(this.name),
     });
   }
@@ -301,6 +284,6 @@ export class Queue<Input = unknown, Output = Input> {
 }
 
 function checkedRequestOptions(call: string, options: RequestOptions): RequestOptions {
-  CONTROL_OPTIONS.check(call, options);
+  REQUEST_OPTIONS.check(call, options);
   return requestOptionsOf(options);
 }

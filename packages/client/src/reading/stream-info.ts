@@ -6,7 +6,6 @@ import type { Bytes } from "../base/bytes.js";
 import { streamListCall } from "../calls/stream-calls.js";
 import { keyFromReply } from "../model/key-value.js";
 import { isLinearizable, toCount } from "../options/options.js";
-import { tolerateFields } from "../options/refusal.js";
 import type { StreamContext } from "./stream-context.js";
 import { LIST_OPTIONS } from "../model/stream-options.js";
 import type { StreamListOptions } from "../model/stream-options.js";
@@ -32,11 +31,9 @@ export async function* listStreams(
   const given = selection as Partial<typeof selection> | null;
   if (given?.prefix === undefined)
     throw invalid("streams() takes { prefix } as its first argument and options as its second");
-  tolerateFields(
-    "the first argument of streams()",
-    unknownFields(given, ["prefix"]),
-    () => "options go in the second argument",
-  );
+  for (const field of unknownFields(given, ["prefix"]))
+    if (given !== options || !LIST_OPTIONS.passes(field))
+      throw invalid(`the first argument of streams() has no field "${field}": options go in the second`);
   LIST_OPTIONS.check("streams", options, given);
   const prefix = new Uint8Array(toBytes("key", given.prefix));
   const linearizable = isLinearizable(options.consistency);

@@ -19,8 +19,6 @@ import {
   toSignal,
 } from "../options/options.js";
 import type { GetOptions, RequestOptions } from "../options/options.js";
-import { warnOfOption } from "../options/refusal.js";
-import { noteLeaseOptions } from "../options/shared-ttl.js";
 import { closedError } from "../requests/outcome.js";
 import { OutageWarning } from "../base/outage-warning.js";
 import { whenAborted } from "../base/when-aborted.js";
@@ -46,7 +44,7 @@ const LEADER_OPTIONS = new OptionNames<GetOptions>(GET_NAMES, { ignores: ACQUIRE
 const OBSERVE_OPTIONS = new OptionNames<ObserveOptions>({ signal: true }, { ignores: ACQUIRE_NAMES });
 const RUN_OPTIONS = new OptionNames<ObserveOptions>(
   { signal: true },
-  { isStrict: true, hints: new Map(ELECTION_OPTIONS.names.map((name) => [name, "election() takes it"])) },
+  { hints: new Map(ELECTION_OPTIONS.names.map((name) => [name, "election() takes it"])) },
 );
 
 /** The result of winning an election. */
@@ -85,7 +83,6 @@ export class Election {
     closed: AbortSignal | null = null,
   ) {
     ELECTION_OPTIONS.check("election", options, name);
-    noteLeaseOptions(options);
     this.#closed = closed;
     this.name = name;
     this.#client = client;
@@ -100,7 +97,7 @@ export class Election {
    */
   async campaign(value: Bytes = "", options: RequestOptions = NO_OPTIONS): Promise<Leadership> {
     CAMPAIGN_OPTIONS.check("campaign", options, value);
-    this.#warnOfElectionOptions(options as ElectionOptions);
+    this.#refuseElectionOptions(options as ElectionOptions);
     this.#refuseSecondCampaign();
     const { key, lease, token } = await this.#campaign(value, options);
     return { token, key, signal: lease.signal };
@@ -299,12 +296,11 @@ export class Election {
     return this.#closed?.aborted === true;
   }
 
-  /** Warns about election options that are passed only to `campaign`, where they have no effect. */
-  #warnOfElectionOptions({ marginPercent, ttlSeconds }: ElectionOptions): void {
-    const warn = (name: string): void =>
-      warnOfOption(`campaign() has no option "${name}": election() takes it`);
-    if ((ttlSeconds ?? this.#ttlSeconds) !== this.#ttlSeconds) warn("ttlSeconds");
-    if ((marginPercent ?? this.#marginPercent) !== this.#marginPercent) warn("marginPercent");
+  /** `campaign` may share its options with `election`, but cannot change them. */
+  #refuseElectionOptions({ marginPercent, ttlSeconds }: ElectionOptions): void {
+    const refusal = (name: string) => invalid(`campaign() has no option "${name}": election() takes it`);
+    if ((ttlSeconds ?? this.#ttlSeconds) !== this.#ttlSeconds) throw refusal("ttlSeconds");
+    if ((marginPercent ?? this.#marginPercent) !== this.#marginPercent) throw refusal("marginPercent");
   }
 
   get #label(): string {

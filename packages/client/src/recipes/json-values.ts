@@ -7,7 +7,7 @@ import type { KeyValue } from "../model/key-value.js";
 import { put } from "../model/operations.js";
 import type { Operation, PutFields } from "../model/operations.js";
 import type { PutOptions } from "../model/key-options.js";
-import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
+import { NO_OPTIONS, OptionNames, isRecordOf } from "../options/option-names.js";
 import { toCount } from "../options/options.js";
 import type { GetOptions, RequestOptions } from "../options/options.js";
 import type { RangeOptions } from "../kv/range-query.js";
@@ -79,12 +79,12 @@ export class JsonValues<Input = unknown, Output = Input> {
     value: Input,
     options: Omit<PutOptions, "previous"> = NO_OPTIONS,
   ): Promise<{ readonly revision: number }> {
-    return this.#client.put(this.#keyOf(name), encodeJson(value, this.#schema), options);
+    return this.#client.put(this.#keyOf(name), encodeJson(value, this.#schema), this.#withKey(name, options));
   }
 
   /** Creates the same put as an operation for a transaction of the client that this object came from. */
   operation(name: string, value: Input, fields: PutFields = NO_OPTIONS): Operation<string> {
-    return put(this.#keyOf(name), encodeJson(value, this.#schema), fields);
+    return put(this.#keyOf(name), encodeJson(value, this.#schema), this.#withKey(name, fields));
   }
 
   /** Returns whether the key existed. */
@@ -195,6 +195,12 @@ export class JsonValues<Input = unknown, Output = Input> {
 
   #keyOf(name: string): string {
     return this.#prefix + toText("name", name);
+  }
+
+  /** A record that serves as its own options has the name, whereas a put recognizes it by the key. */
+  #withKey<Options extends object>(name: string, options: Options): Options {
+    if (options === NO_OPTIONS || !isRecordOf(Object(options) as object, name)) return options;
+    return { ...options, key: this.#keyOf(name) };
   }
 
   #decode({ key, value }: KeyValue<string>): Output {

@@ -5,9 +5,8 @@ import { valueFor } from "./holders.js";
 import type { RecipeClient } from "./recipe-client.js";
 import type { MarginOption } from "../model/lease.js";
 import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
-import { HOLDER_OPTIONS, REQUEST_NAMES } from "../options/options.js";
+import { HOLDER_OPTIONS, REQUEST_NAMES, toFunction } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
-import { noteLeaseOptions } from "../options/shared-ttl.js";
 import { WaitingLine } from "./waiting-line.js";
 import type { LineEntry } from "./waiting-line.js";
 
@@ -31,7 +30,6 @@ export interface TryLockOptions extends Omit<LockOptions, "wait"> {
 
 const LOCK_OPTIONS = new OptionNames<LockOptions | TryLockOptions>(
   { ...REQUEST_NAMES, ttlSeconds: true, marginPercent: true, wait: true, holders: true },
-  { recent: ["holders"] },
 );
 
 export class Lock {
@@ -99,7 +97,6 @@ async function waitForLock(client: RecipeClient, name: string, options: LockOpti
   );
 }
 
-/** `noteLeaseOptions` remembers the options object, so that a `put` which reuses it can warn that its key expires. */
 function candidacyFor(
   client: RecipeClient,
   name: string,
@@ -111,7 +108,6 @@ function candidacyFor(
     const given = typeof holders === "number" ? holders : `of type ${typeof holders}`;
     throw invalid(`holders is ${given}: a whole number from 1, or Infinity, is expected`);
   }
-  noteLeaseOptions(options);
   const longWaitMessage = (holder: string): string =>
     `still waiting for the lock ${JSON.stringify(name)}, whose holder has the key ${JSON.stringify(holder)}. ` +
     "If that is the caller itself, it waits for ever, because locks are not re-entrant";
@@ -130,9 +126,7 @@ export async function withLock<T>(
   work: (lock: Lock) => Promise<T> | T,
   options: LockOptions | TryLockOptions,
 ): Promise<T> {
-  if (typeof work !== "function") {
-    throw invalid(`work is ${typeof work}: a function is expected`);
-  }
+  toFunction("work", work);
   LOCK_OPTIONS.check("withLock", options, name);
   // The types forbid `wait: false`, but JavaScript can pass it, and the work must not run without the lock.
   if (options.wait === false) {

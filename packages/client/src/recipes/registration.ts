@@ -52,7 +52,6 @@ interface Caller {
 
 const REGISTER_OPTIONS = new OptionNames<RegisterOptions>(
   { ...REQUEST_NAMES, ttlSeconds: true, health: true },
-  { isStrict: true },
 );
 /** A timer cannot wait for a third of the longest TTL. */
 const HEALTH_INTERVAL_MS_MAX = 3_600_000;

@@ -14,7 +14,6 @@ import { append, compare, del, get, increment, put, toLeaseId } from "../model/o
 import type { IncrementFields, JobOperation, Operation } from "../model/operations.js";
 import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
 import type { RequestOptions } from "../options/options.js";
-import { warnIfLeaseOptions } from "../options/shared-ttl.js";
 import type { NewRecord } from "../model/records.js";
 import type { AppendConditions } from "../model/stream-options.js";
 import { combine, dependsOnKey, entryAfter } from "./stm-writes.js";
@@ -167,7 +166,6 @@ export class Attempt implements Stm {
     const bytes = new Uint8Array(toBytes("value", value));
     const lease = toLeaseId(fields.lease);
     const { keepTtl = false, ttlSeconds } = fields;
-    if (ttlSeconds !== undefined && lease === 0) warnIfLeaseOptions(fields);
     this.#write(name, put(keyOf(name), bytes, { lease, ttlSeconds, keepTtl }));
   }
 

@@ -3,7 +3,7 @@
 // `KeyTurns`). A run "gives way" if it does not commit now because another transaction should commit first.
 import { RaftKvError } from "@raftkv/protocol";
 import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
-import { invalid } from "../base/invalid.js";
+import { toFunction } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
 import { closedError } from "../requests/outcome.js";
 import { whenAborted } from "../base/when-aborted.js";
@@ -85,9 +85,7 @@ export async function transact<Result>(
   body: AttemptBody<Result>,
   options: TransactOptions,
 ): Promise<Result> {
-  if (typeof body !== "function") {
-    throw invalid(`the body is ${typeof body}: a function is expected`);
-  }
+  toFunction("the body", body);
   return new RetryLoop(context, options).run(body);
 }
 

@@ -11,7 +11,6 @@ import { LeaseClock } from "../base/lease-clock.js";
 import { RENEWALS } from "../base/renewals.js";
 import { toCallback, toMilliseconds, toSignal, toTtlMs } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
-import { noteLeaseOptions } from "../options/shared-ttl.js";
 import { closedError, unknownOutcome } from "./outcome.js";
 
 /** A keep-alive has at most this many leases, which is below the default limit on operations per request. */
@@ -46,7 +45,6 @@ export class LeaseKeeper {
 
   async grant(options: LeaseOptions): Promise<Lease> {
     const ttlMs = toTtlMs((options as LeaseOptions | undefined)?.ttlSeconds ?? Number.NaN);
-    noteLeaseOptions(options);
     toCallback("onLost", options.onLost);
     const marginPercent = toMarginPercent(options.marginPercent);
     const timeoutMs = toMilliseconds("timeoutMs", options.timeoutMs, this.#timeoutMs);

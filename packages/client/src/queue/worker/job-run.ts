@@ -1,6 +1,7 @@
 import { RaftKvError } from "@raftkv/protocol";
 import { WORDING } from "@raftkv/protocol/internal";
 import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
+import { refuseGenerator } from "../../options/options.js";
 import type { Timer } from "@raftkv/protocol/timers";
 import { invalid } from "../../base/invalid.js";
 import { decodeJson } from "../../model/schema.js";
@@ -222,6 +223,7 @@ export class JobRun implements Controls {
     this.#epoch.renewals.keepUp();
     // A handler that returns after the abort may have left its work undone.
     this.#stop?.signal.throwIfAborted();
+    refuseGenerator("what the handler has returned", result);
     const changes = tx.changes();
     const delayMs = this.#postponedMs;
     const isPostponed = delayMs !== null;

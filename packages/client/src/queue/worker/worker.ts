@@ -4,8 +4,9 @@ import { inspect } from "node:util";
 import { RaftKvError } from "@raftkv/protocol";
 import { clearTimeout, delay, performance, setTimeout } from "@raftkv/protocol/timers";
 import { invalid } from "../../base/invalid.js";
-import { toCallback, toTtlMs } from "../../options/options.js";
-import { tolerateUnknownFields } from "../../options/refusal.js";
+import { OptionNames } from "../../options/option-names.js";
+import { toCallback, toFunction, toTtlMs } from "../../options/options.js";
+import { closedError } from "../../requests/outcome.js";
 import { endLease } from "../../recipes/leased-keys.js";
 import { backoffMs } from "../../base/backoff.js";
 import { whenAborted } from "../../base/when-aborted.js";
@@ -13,7 +14,7 @@ import type { Schema } from "../../model/schema.js";
 import { callListener } from "../../base/listener.js";
 import type { QueueContext } from "../context.js";
 import { errorText } from "../failures.js";
-import { WORKER_OPTIONS, ifValid, toAmount, toRate, toTimerMs } from "../queue-options.js";
+import { WORKER_OPTIONS, toAmount, toRate, toTimerMs } from "../queue-options.js";
 import type { JobHandler, WorkerCloseOptions, WorkerErrorListener, WorkerOptions } from "../queue-options.js";
 import type { WorkerConfig } from "./config.js";
 import type { JobRun } from "./job-run.js";
@@ -23,6 +24,7 @@ import { WARN_EVERY_MS } from "../../base/outage-warning.js";
 
 const TTL_SECONDS = 10;
 const CONCURRENCY_MAX = 1_000;
+const CLOSE_OPTIONS = new OptionNames<WorkerCloseOptions>({ graceMs: true });
 const UNRETURNED_POSTPONE =
   'postpone() does not end its handler, so whatever follows it is repeated, however few attempts the job has: write "return job.postpone(…)"';
 
@@ -48,18 +50,17 @@ export class Worker {
     options: WorkerOptions,
   ) {
     WORKER_OPTIONS.check("work", options);
-    if (typeof handler !== "function")
-      throw invalid(`the handler is ${typeof handler}: a function is expected`);
+    toFunction("the handler", handler);
+    if (context.stm.closed.aborted) throw closedError();
     const concurrency = toAmount("concurrency", options.concurrency ?? 1, CONCURRENCY_MAX);
     const ttlSeconds = toTtlMs(options.ttlSeconds ?? TTL_SECONDS) / 1000;
     const timeLimitMs = timeLimitOf(context.name, options);
-    const rate = rateOf(context.name, options);
+    const rate = options.rate === undefined || options.rate === null ? null : toRate(options.rate);
     const listener = toCallback("onError", options.onError) ?? warningListener(context.name);
     const report: WorkerErrorListener = (error, job) => {
       // Closing the client fails every request, which is no news to the program that closed it.
       if (!context.stm.closed.aborted) callListener(() => listener(error, job));
     };
-    warnIfIdle(context, handler);
     let hasWarned = false;
     const warnOfPostpone = (): void => {
       if (!hasWarned) warnOfMisuse(context.name, UNRETURNED_POSTPONE);
@@ -70,19 +71,17 @@ export class Worker {
   }
 
   /** Claims no more jobs, and resolves when the claimed ones have ended. A handler must not await this call. */
-  close(options: WorkerCloseOptions = {}): Promise<void> {
+  async close(options: WorkerCloseOptions = {}): Promise<void> {
+    if (typeof options === "number" || typeof options === "boolean")
+      throw invalid(`the options of close() are ${String(options)}: { graceMs } is expected`);
     // A program may use this method as a listener, which gets a signal's name.
     const given = typeof options === "object" && options !== null ? options : {};
-    if (typeof options === "number" || typeof options === "boolean")
-      warnOfMisuse(
-        this.#config.context.name,
-        `close(${String(options)}) waits for all handlers: pass { graceMs }`,
-      );
-    tolerateUnknownFields("worker.close()", given, ["graceMs"]);
-    const graceMs = ifValid("worker.close", given.graceMs, (ms) => toTimerMs("graceMs", ms, 0));
+    CLOSE_OPTIONS.check("worker.close", given);
+    const graceMs = given.graceMs ?? null;
+    if (graceMs !== null) toTimerMs("graceMs", graceMs, 0);
     this.#closing.abort();
     this.#epoch?.drain({ isOutOfGrace: false });
-    if (graceMs !== undefined) {
+    if (graceMs !== null) {
       const timer = setTimeout(() => this.#endGrace(), graceMs);
       void this.#workEnded.then(() => clearTimeout(timer));
     }
@@ -151,29 +150,17 @@ export class Worker {
   }
 }
 
-/** Programs of 0.3.0 must keep running, so these mistakes are not refused. */
-export function warnOfMisuse(queue: string, mistake: string): void {
+/** Reports what may be a mistake, but is also found in correct programs. */
+function warnOfMisuse(queue: string, mistake: string): void {
   process.emitWarning(`in the queue ${queue}, ${mistake}`, { code: "RAFTKV_QUEUE_MISUSE" });
 }
 
 function timeLimitOf(queue: string, options: WorkerOptions): number | null {
-  const timeLimitMs = ifValid("work", options.timeLimitMs, (ms) => toTimerMs("timeLimitMs", ms, 1)) ?? null;
-  if (Reflect.get(Object(options), "timeoutMs") !== undefined && timeLimitMs === null)
+  if (options.timeLimitMs !== undefined && options.timeLimitMs !== null)
+    return toTimerMs("timeLimitMs", options.timeLimitMs, 1);
+  if (Reflect.get(Object(options), "timeoutMs") !== undefined)
     warnOfMisuse(queue, 'work() ignores "timeoutMs": a job\'s time limit is "timeLimitMs"');
-  return timeLimitMs;
-}
-
-function rateOf(queue: string, options: WorkerOptions): WorkerConfig["rate"] {
-  const rate = ifValid("work", options.rate, toRate) ?? null;
-  if (rate === null && Boolean(options.rate)) warnOfMisuse(queue, "a worker runs without any rate limit");
-  return rate;
-}
-
-/** Warns of the two mistakes with which a worker never runs its handler's body. */
-function warnIfIdle({ name, stm }: QueueContext, handler: JobHandler): void {
-  if (stm.closed.aborted) warnOfMisuse(name, "work() does nothing, because the client is closed");
-  if (Object.prototype.toString.call(handler).endsWith("GeneratorFunction]"))
-    warnOfMisuse(name, "the handler is a generator, so jobs end without running its body: remove the *");
+  return null;
 }
 
 function warningListener(queue: string): WorkerErrorListener {
