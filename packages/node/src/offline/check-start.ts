@@ -25,7 +25,7 @@ import { readQuarantine } from "../data-dir/quarantine.js";
 import { SETTINGS } from "../settings/setting-table.js";
 import { environmentNameOf } from "../settings/settings.js";
 import type { Environment } from "../settings/settings.js";
-import { SETTING_NAMES, warnOfUnknown } from "../settings/unknown-settings.js";
+import { SETTING_NAMES, refuseUnknown } from "../settings/unknown-settings.js";
 import { readCertificates, warningsAbout } from "../settings/certificates.js";
 import type { CertificateFiles } from "../settings/certificates.js";
 import { tryAddress } from "../net/try-addresses.js";
@@ -69,7 +69,7 @@ export async function checkStart(
   statfsOf: Statfs = fileSystemSpace,
 ): Promise<StartReport> {
   checkPlatform();
-  warnOfUnknown("checkStart()", raw, SETTING_NAMES);
+  refuseUnknown("checkStart()", raw, SETTING_NAMES);
   const settings = new Settings(raw, environment, openConfigFile(raw.config, environment["RAFTKV_CONFIG"]));
   const options = readNodeOptions(settings);
   demandMounted(options.dataDir);

@@ -18,7 +18,7 @@ import { FIRST_GROUP } from "../group/open-group.js";
 import { changedHead, replayedDigest, originOf } from "../group/snapshot/restored-head.js";
 import { createDirectory, newRecord, saveRecord } from "../data-dir/identity.js";
 import { ConfigurationError } from "../settings/settings.js";
-import { warnOfUnknown } from "../settings/unknown-settings.js";
+import { refuseUnknown } from "../settings/unknown-settings.js";
 import { requireWritable } from "../data-dir/writable-directory.js";
 import type { InitialMember } from "../settings/node-options.js";
 
@@ -90,7 +90,7 @@ interface OpenTarget {
  * @throws {DataDirectoryError} FOREIGN_DATA if a directory is not empty.
  */
 export async function restoreSnapshot(options: RestoreOptions): Promise<Restored> {
-  warnOfUnknown("restoreSnapshot()", options, OPTION_NAMES);
+  refuseUnknown("restoreSnapshot()", options, OPTION_NAMES);
   const { members, targets } = options;
   for (const { name } of targets) {
     if (members.some((member) => member.name === name)) continue;

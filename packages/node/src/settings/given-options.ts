@@ -9,7 +9,7 @@ import { defaultOf } from "./memory-limit.js";
 import type { STREAM_KNOBS } from "./knobs/stream-knobs.js";
 import type { NodeOptions } from "./node-options.js";
 import { ConfigurationError } from "./settings.js";
-import { SETTING_NAMES, warnOfUnknown } from "./unknown-settings.js";
+import { SETTING_NAMES, refuseUnknown } from "./unknown-settings.js";
 
 /** The numeric settings ("knobs") that were added after raftkv 0.1.0. */
 type LaterKnob =
@@ -48,9 +48,9 @@ const OPTION_NAMES = [
   "peerCertificates",
 ];
 
-/** Fills in the defaults of missing knobs, and warns about unknown fields. */
+/** Fills in the defaults of missing knobs, and refuses unknown fields. */
 export function withDefaults(given: StartOptions): NodeOptions {
-  warnOfUnknown("startNode()", given, OPTION_NAMES);
+  refuseUnknown("startNode()", given, OPTION_NAMES);
   const names = Object.keys(KNOBS) as KnobName[];
   const defaults = given.auto === true ? AUTO_DEFAULTS : {};
   const memoryBytes = memoryBytesOf(given);

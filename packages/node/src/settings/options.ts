@@ -25,7 +25,7 @@ import { ConfigurationError, environmentNameOf, flagOf } from "./settings.js";
 import type { Environment } from "./settings.js";
 import { Settings } from "./sources.js";
 import type { RawNodeOptions } from "./sources.js";
-import { SETTING_NAMES, warnOfUnknown } from "./unknown-settings.js";
+import { SETTING_NAMES, refuseUnknown } from "./unknown-settings.js";
 import { readTlsOptions } from "./tls-options.js";
 
 const NAME_ALLOWED =
@@ -273,7 +273,7 @@ function checkWitness(
  * @throws {BadFsmSyncModeError} if `FSM_SYNC_MODE` is neither `sync` nor `nosync`.
  */
 export function parseNodeOptions(raw: RawNodeOptions, environment: Environment): NodeOptions {
-  warnOfUnknown("parseNodeOptions()", raw, SETTING_NAMES);
+  refuseUnknown("parseNodeOptions()", raw, SETTING_NAMES);
   const file = openConfigFile(raw.config, environment["RAFTKV_CONFIG"]);
   return readNodeOptions(new Settings(raw, environment, file));
 }

@@ -1,10 +1,4 @@
-import {
-  isRefused,
-  misspeltOption,
-  mistakenName,
-  unknownFields,
-  warnOfFields,
-} from "@raftkv/protocol/options";
+import { mistakenName, unknownFields } from "@raftkv/protocol/options";
 import { ConfigurationError } from "../settings/settings.js";
 import type { RawNodeOptions } from "../settings/sources.js";
 import { SETTING_NAMES } from "../settings/unknown-settings.js";
@@ -19,7 +13,7 @@ export interface TestClusterOptions {
 }
 
 const OPTIONS = ["nodes", "settings", "timeoutMs"];
-/** The cluster chooses these settings for each node, and ignores them in `settings`. */
+/** The cluster chooses these settings for each node, and refuses them in `settings`. */
 const SET_BY_THE_CLUSTER = new Set([
   "name",
   "dataDir",
@@ -31,7 +25,7 @@ const SET_BY_THE_CLUSTER = new Set([
 
 /**
  * Validates the options, which may come from untyped JavaScript, and fills in the defaults.
- * @throws {ConfigurationError} if an option or setting is misspelled or has the wrong type.
+ * @throws {ConfigurationError} if an option or setting is unknown or has the wrong type.
  * @throws {RangeError} if `nodes` is not a positive integer.
  */
 export function readTestClusterOptions(options: TestClusterOptions): {
@@ -52,16 +46,13 @@ export function readTestClusterOptions(options: TestClusterOptions): {
     throw new ConfigurationError("timeoutMs", String(timeoutMs), "a number of milliseconds");
   const given = options.settings ?? {};
   checkObject("settings", given, "{ tickMs: 5 }");
-  checkNames(
-    "a name in settings",
-    given,
-    SETTING_NAMES,
-    (name) => mistakenName(name, SETTING_NAMES) ?? "a setting of a node, in camel case",
+  const names = SETTING_NAMES.filter((name) => !SET_BY_THE_CLUSTER.has(name));
+  checkNames("a name in settings", given, names, (name) =>
+    SET_BY_THE_CLUSTER.has(name)
+      ? "left out, because the cluster gives each node its own"
+      : (mistakenName(name, names) ?? "a setting of a node, in camel case"),
   );
-  const isTaken = (name: string): boolean => SETTING_NAMES.includes(name) && !SET_BY_THE_CLUSTER.has(name);
-  const overruled = unknownFields(given, []).filter((name) => SET_BY_THE_CLUSTER.has(name));
-  warnOfFields("startTestCluster()", overruled, () => "the cluster gives each node its own");
-  const settings = Object.fromEntries(Object.entries(given).filter(([name]) => isTaken(name)));
+  const settings = Object.fromEntries(Object.entries(given).filter(([name]) => names.includes(name)));
   return { nodes, settings, timeoutMs };
 }
 
@@ -70,17 +61,12 @@ function checkObject(what: string, given: unknown, example: string): void {
     throw new ConfigurationError(what, String(given), `an object, as in ${example}`);
 }
 
-/** Rejects a misspelled name. Other unknown names only cause a warning, because they may be the caller's own fields. */
 function checkNames(
   what: string,
   given: object,
   names: readonly string[],
   allowed: (name: string) => string,
 ): void {
-  const unknown = unknownFields(given, names);
-  for (const name of unknown) {
-    if (isRefused({ isMistake: misspeltOption(given, name, names) !== null }))
-      throw new ConfigurationError(what, name, allowed(name));
-  }
-  warnOfFields("startTestCluster()", unknown, (name) => `${what} must be ${allowed(name)}`);
+  const [name] = unknownFields(given, names);
+  if (name !== undefined) throw new ConfigurationError(what, name, allowed(name));
 }
