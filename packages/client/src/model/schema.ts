@@ -3,7 +3,7 @@ import { TextDecoder } from "node:util";
 import { RaftKvError } from "@raftkv/protocol";
 import { invalid } from "../base/invalid.js";
 import { asBuffer } from "../base/key-value-forms.js";
-import { warnOfLosses } from "./json-losses.js";
+import { lossIn } from "./json-losses.js";
 
 interface SchemaIssue {
   readonly message: string;
@@ -38,14 +38,13 @@ export function toSchema<Input, Output>(
 
 /**
  * Returns the JSON text of a value. The schema checks the value as a reader will parse it, so that a value which JSON
- * changes, such as a Date or NaN, cannot be stored and then fail every read.
+ * changes, such as a Date, cannot be stored and then fail every read.
  * @throws {RaftKvError} INVALID_VALUE.
  */
 export function encodeJson(value: unknown, schema: Schema<unknown, unknown> | null): string {
   let text: string | undefined;
   try {
     text = JSON.stringify(value) as string | undefined;
-    if (text?.includes("{}") === true) JSON.stringify(value, refuseEmptied);
   } catch (cause) {
     throw new RaftKvError("INVALID_VALUE", `the value has no JSON form: ${(cause as Error).message}`, {
       cause,
@@ -53,17 +52,10 @@ export function encodeJson(value: unknown, schema: Schema<unknown, unknown> | nu
   }
   if (text === undefined)
     throw new RaftKvError("INVALID_VALUE", `a value of type ${typeof value} has no JSON form`);
+  const loss = lossIn(value);
+  if (loss !== null) throw new RaftKvError("INVALID_VALUE", `JSON would not keep the value, because ${loss}`);
   if (schema !== null) validate(JSON.parse(text), schema, "the value");
-  warnOfLosses(value);
   return text;
-}
-
-/** Throws for a Promise, Map or Set, because JSON would turn it into `{}` and silently lose its contents. */
-function refuseEmptied(_key: string, value: unknown): unknown {
-  const kind = Object.prototype.toString.call(value).slice("[object ".length, -1);
-  if (kind === "Promise") throw new Error("it contains a Promise, so an await may be missing");
-  if (kind === "Map" || kind === "Set") throw new Error(`it contains a ${kind}`);
-  return value;
 }
 
 /** @param subject names the value in an error's message. @throws {RaftKvError} INVALID_VALUE. */

@@ -1,9 +1,11 @@
+import { RaftKvError } from "@raftkv/protocol";
 import { namesLease } from "@raftkv/protocol/internal";
 import { invalid } from "../base/invalid.js";
 import type { KeyValueClient } from "../kv/key-value-client.js";
 import { Attempt } from "./stm-attempt.js";
 import type { Stm, StmBody } from "./stm-attempt.js";
 import type { KeyValue } from "../model/key-value.js";
+import { hasInexactNumber } from "../model/json-losses.js";
 import { put } from "../model/operations.js";
 import type { Operation, PutFields } from "../model/operations.js";
 import type { PutOptions } from "../model/key-options.js";
@@ -105,6 +107,7 @@ export class JsonValues<Input = unknown, Output = Input> {
       const key = this.#keyOf(name);
       const kv = await tx.get(key);
       const value = await change(kv === null ? null : this.#decode(kv));
+      refuseRounding(kv);
       tx.put(key, encodeJson(value, this.#schema), { keepTtl: kv !== null });
       return value;
     }, options);
@@ -121,7 +124,11 @@ export class JsonValues<Input = unknown, Output = Input> {
         const kv = await tx.get(this.#keyOf(name));
         return kv === null ? null : this.#decode(kv);
       },
-      put: (name, value, fields) => tx.put(this.#keyOf(name), encodeJson(value, this.#schema), fields),
+      put: (name, value, fields = NO_OPTIONS) => {
+        const key = this.#keyOf(name);
+        refuseRounding(tx.reads.get(Buffer.from(key).toString("latin1")) ?? null);
+        tx.put(key, encodeJson(value, this.#schema), this.#withKey(name, fields));
+      },
       delete: (name) => tx.delete(this.#keyOf(name)),
     };
   }
@@ -206,6 +213,14 @@ export class JsonValues<Input = unknown, Output = Input> {
   #decode({ key, value }: KeyValue<string>): Output {
     return decodeJson(value, this.#schema, `the value of ${JSON.stringify(key)}`);
   }
+}
+
+/** A program in another language may have stored a number, such as a 64-bit id, that a write would put back rounded. */
+function refuseRounding(read: KeyValue | null): void {
+  if (read === null || !hasInexactNumber(read.text())) return;
+  const subject = `the value of ${JSON.stringify(Buffer.from(read.key).toString())}`;
+  const message = `${subject} has a number that JavaScript cannot hold exactly: store that number as a string`;
+  throw new RaftKvError("INVALID_VALUE", message);
 }
 
 /** Both bounds exclude the cursor's key: `end` is exclusive, and appending a zero byte gives the next possible key. */
