@@ -17,7 +17,7 @@ export interface ErrorKind {
   readonly meaning: string;
 }
 
-/** Every error that a client can see. All except OUTCOME_UNKNOWN guarantee that the request had no effect. */
+/** Every error that a client can see. All except OUTCOME_UNKNOWN and LOCK_LOST guarantee that the request had no effect. */
 export const ERRORS = {
   NOT_LEADER: {
     wire: 1,
@@ -352,7 +352,7 @@ export const ERRORS = {
     outcomeKnown: true,
     exitCode: 2,
     fact: null,
-    meaning: "a value is not JSON, or does not match its schema",
+    meaning: "a value is not JSON, would not survive JSON, or does not match its schema",
   },
   UNDO_CONFLICT: {
     wire: null,
@@ -361,6 +361,14 @@ export const ERRORS = {
     exitCode: 5,
     fact: null,
     meaning: "an undo would have to skip keys, and was not allowed to be partial",
+  },
+  LOCK_LOST: {
+    wire: null,
+    retryable: false,
+    outcomeKnown: false,
+    exitCode: 5,
+    fact: null,
+    meaning: "the lock was lost while the function of withLock ran, which may have done all of its work",
   },
   CLOSED: {
     wire: null,
@@ -377,7 +385,7 @@ export type ErrorCode = keyof typeof ERRORS;
 /** The codes that a node can send. The others originate in the client. */
 export type WireErrorCode = Exclude<
   ErrorCode,
-  "STREAM_TRIMMED" | "TLS_FAILED" | "MIXED_CLUSTERS" | "INVALID_VALUE" | "UNDO_CONFLICT" | "CLOSED"
+  "STREAM_TRIMMED" | "TLS_FAILED" | "MIXED_CLUSTERS" | "INVALID_VALUE" | "UNDO_CONFLICT" | "LOCK_LOST" | "CLOSED"
 >;
 
 /**

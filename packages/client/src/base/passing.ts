@@ -26,7 +26,7 @@ const KIND_OF_ERROR: Readonly<Record<ErrorCode, Kind>> = {
   NOT_A_NUMBER: "final", COUNTER_OVERFLOW: "final", LEASE_EXISTS: "final", KEY_NOT_FOUND: "final",
   RESERVED_KEY: "final", UNDO_CONFLICT: "final", UNAUTHENTICATED: "final", PERMISSION_DENIED: "final",
   USER_NOT_FOUND: "final", USER_EXISTS: "final", ROLE_NOT_FOUND: "final", ROLE_EXISTS: "final",
-  NOT_GRANTED: "final", ROOT_NEEDED: "final", PEERS_NOT_SECURED: "final",
+  NOT_GRANTED: "final", ROOT_NEEDED: "final", PEERS_NOT_SECURED: "final", LOCK_LOST: "final",
 };
 
 const BACKOFF_MS = { first: 10, last: 500 };

@@ -43,7 +43,7 @@ interface Keeper {
   readonly dispatcher: { readonly hedge: { readonly refusal: RaftKvError | null } | null };
   renew(lease: Lease): void;
   keepUp(): void;
-  revoke(lease: number, options: RequestOptions): Promise<void>;
+  revoke(lease: number, options: RequestOptions): Promise<{ readonly deleted: number }>;
   forget(lease: Lease): void;
 }
 
@@ -126,26 +126,47 @@ export class Lease {
     return this.revoke().catch(() => {});
   }
 
-  /** @internal Revokes the lease under the lock or election `held`, and tells its holder if it was lost before (C23). */
+  /** @internal Revokes the lease under the lock or election `held`, and warns its holder if it was lost before (C23). */
   async release(held: string, options: RequestOptions): Promise<void> {
     const isFirst = !this.#isReleased;
-    this.#isReleased = true;
-    const wasSafe = this.remainingMs > 0;
-    // Work that blocks the event loop keeps the timer from reporting the loss.
-    if (this.#isRenewing && !this[RENEWALS].mayHaveSaved(this.#expiresAtMs, 0)) this.#checkForLoss(true);
     try {
-      await this.revoke(options);
-    } catch (error) {
-      const isGone = (error as RaftKvError | null)?.code === "LEASE_NOT_FOUND";
-      // A lease that has expired during a slow release has lasted for all of the work.
-      if (isFirst && (!wasSafe || (isGone && this.#clock.now() < this.#expiresAtMs))) this.#lost.abort(error);
-      if (!isGone) throw error;
+      await this.#release(options);
     } finally {
       const reason = this.signal.reason as RaftKvError | undefined;
       if (isFirst && reason !== undefined && reason.code !== "CLOSED")
         process.emitWarning(`${held} was lost before its release: ${reason.message}`, {
           code: "RAFTKV_LOCK_LOST",
         });
+    }
+  }
+
+  /** @internal Revokes the lease under a lock, and returns why the lock may have had another holder, or null (C23). */
+  async releaseAndJudge(): Promise<Error | null> {
+    const [isFirst, isOverdue] = [!this.#isReleased, this.#clock.now() >= this.#expiresAtMs];
+    // If the lease cannot be revoked, it expires.
+    const deleted = await this.#release(NO_OPTIONS).catch(() => null);
+    const reason = this.signal.reason as RaftKvError | undefined;
+    // The lease of a closed client lasts for the rest of its TTL.
+    if (reason !== undefined) return reason.code !== "CLOSED" || isOverdue ? reason : null;
+    return isFirst && deleted === 0 ? new Error("its key was deleted or overwritten") : null;
+  }
+
+  /** Aborts `signal` if the lease was lost. Returns the number of keys that it still had, or null if it was gone. */
+  async #release(options: RequestOptions): Promise<number | null> {
+    const isFirst = !this.#isReleased;
+    this.#isReleased = true;
+    const wasSafe = this.remainingMs > 0;
+    // Work that blocks the event loop keeps the timer from reporting the loss.
+    if (this.#isRenewing && !this[RENEWALS].mayHaveSaved(this.#expiresAtMs, 0)) this.#checkForLoss(true);
+    try {
+      this.stop();
+      return (await this.#keeper.revoke(this.id, options)).deleted;
+    } catch (error) {
+      const isGone = (error as RaftKvError | null)?.code === "LEASE_NOT_FOUND";
+      // A lease that has expired during a slow release has lasted for all of the work.
+      if (isFirst && (!wasSafe || (isGone && this.#clock.now() < this.#expiresAtMs))) this.#lost.abort(error);
+      if (!isGone) throw error;
+      return null;
     }
   }
 

@@ -1,3 +1,4 @@
+import { RaftKvError } from "@raftkv/protocol";
 import { invalid } from "../base/invalid.js";
 import { takeTurn, tryTurn } from "./candidate.js";
 import type { Candidacy } from "./candidate.js";
@@ -83,18 +84,15 @@ export async function acquire(
   options: LockOptions | TryLockOptions,
 ): Promise<Lock | null> {
   LOCK_OPTIONS.check("lock", options, name);
-  if (options.wait !== false) return waitForLock(client, name, options);
+  if (options.wait !== false) return new Lock(name, await waitForLock(client, name, options));
   const timeoutMessage = `no node reported whether lock ${JSON.stringify(name)} is free`;
   const entry = await tryTurn(client, { ...candidacyFor(client, name, options), timeoutMessage }, options);
   return entry === null ? null : new Lock(name, entry);
 }
 
-async function waitForLock(client: RecipeClient, name: string, options: LockOptions): Promise<Lock> {
+function waitForLock(client: RecipeClient, name: string, options: LockOptions): Promise<LineEntry> {
   const timeoutMessage = `lock ${JSON.stringify(name)} was not free`;
-  return new Lock(
-    name,
-    await takeTurn(client, { ...candidacyFor(client, name, options), timeoutMessage }, options),
-  );
+  return takeTurn(client, { ...candidacyFor(client, name, options), timeoutMessage }, options);
 }
 
 function candidacyFor(
@@ -132,10 +130,17 @@ export async function withLock<T>(
   if (options.wait === false) {
     throw invalid("withLock() waits for the lock: lock() takes `wait: false`");
   }
-  const lock = await waitForLock(client, name, options);
+  const entry = await waitForLock(client, name, options);
+  const lock = new Lock(name, entry);
+  let result: T;
   try {
-    return await work(lock);
-  } finally {
+    result = await work(lock);
+  } catch (error) {
     await lock[Symbol.asyncDispose]();
+    throw error;
   }
+  const cause = await entry.lease.releaseAndJudge();
+  if (cause === null) return result;
+  const message = `lock ${JSON.stringify(name)} was lost before its function ended: ${cause.message}`;
+  throw new RaftKvError("LOCK_LOST", message, { cause });
 }

@@ -1,5 +1,5 @@
 import { RaftKvError } from "@raftkv/protocol";
-import type { LeaseGrantReply, LeaseKeepAliveReply, Limits } from "@raftkv/protocol";
+import type { LeaseRevokeReply, LeaseGrantReply, LeaseKeepAliveReply, Limits } from "@raftkv/protocol";
 import { clearInterval, setImmediate, setInterval, setTimeout } from "@raftkv/protocol/timers";
 import type { Timer } from "@raftkv/protocol/timers";
 import { leaseGrantCall, leaseKeepAliveCall, leaseRevokeCall } from "../calls/rare-calls.js";
@@ -78,9 +78,10 @@ export class LeaseKeeper {
     throw new RaftKvError("LEASE_NOT_FOUND", `there is no lease ${lease}`, { lease });
   }
 
-  async revoke(lease: number, options: RequestOptions): Promise<void> {
+  async revoke(lease: number, options: RequestOptions): Promise<LeaseRevokeReply> {
     const timeoutMs = toMilliseconds("timeoutMs", options.timeoutMs, this.#timeoutMs);
-    await this.dispatcher.submit(leaseRevokeCall(lease), timeoutMs, toSignal(options.signal));
+    const call = leaseRevokeCall(lease);
+    return (await this.dispatcher.submit(call, timeoutMs, toSignal(options.signal))) as LeaseRevokeReply;
   }
 
   forget(lease: Lease): void {
