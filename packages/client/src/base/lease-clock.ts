@@ -34,13 +34,16 @@ export class LeaseClock {
   /** Returns the time of any suspend since the last call. It uses `process.uptime()`, which tests do not fake. */
   #readSleptMs(): number {
     // The wall clock is noted before the uptime is read, so that a suspend in between leads to another reading.
+    const earlierWallLeadMs = this.#wallLeadMs;
     this.#wallLeadMs = Date.now() - performance.now();
     try {
       if (process.platform !== "linux") return 0;
       const [before, machine, after] = [process.uptime(), uptime(), process.uptime()];
       const gainMs = (machine - after) * 1000 - this.#uptimeLeadMs;
       this.#uptimeLeadMs = (machine - before) * 1000;
-      return gainMs > SUSPEND_MS_MIN ? gainMs : 0;
+      // A container's uptime can jump by itself, but every suspend moves the wall clock just as far.
+      const sleptMs = Math.min(gainMs, Date.now() - performance.now() - earlierWallLeadMs);
+      return sleptMs > SUSPEND_MS_MIN ? sleptMs : 0;
     } catch {
       // The error is ignored, because leases must also work in a sandbox that hides the uptime.
       return 0;
