@@ -10,6 +10,7 @@ import type { Context } from "../base/context.js";
 import { ENDING_SIGNALS, IGNORES_HANGUP, USER_SIGNALS } from "../base/ending-signals.js";
 import { nohupPath } from "../base/nohup.js";
 import { Guard } from "./guard.js";
+import type { GuardOrder } from "./guard.js";
 import { BACKGROUND_INPUT, inputOf, processRow, programOf } from "../base/process-table.js";
 import type { ProcessRow } from "../base/process-table.js";
 import { Service } from "./service.js";
@@ -97,7 +98,7 @@ export class Child {
   #job: Job | null = null;
   #process: ChildProcess | null = null;
   #service: Service | null = null;
-  #guardDeadlineMs: number | null = null;
+  #deadlines: Pick<GuardOrder, "untilMs" | "killAtMs"> = { untilMs: null };
   #mayBeEnding = false;
   #hasHadSigterm = false;
   #hungUpMs = -Infinity;
@@ -207,9 +208,9 @@ export class Child {
     this.#job?.hurry();
   }
 
-  /** Has the guard stop the job at the `machineMs()` time `untilMs`, unless a later call moves that deadline. */
-  guardUntil(untilMs: number): void {
-    this.#guardDeadlineMs = untilMs;
+  /** Has the guard stop the job, and then kill it, at these times of `machineMs()`, unless a later call moves them. */
+  guardUntil(deadlines: { readonly untilMs: number; readonly killAtMs: number }): void {
+    this.#deadlines = deadlines;
     this.#instructGuard();
   }
 
@@ -361,11 +362,10 @@ export class Child {
     if (job === undefined) return;
     const { graceMs } = this.#options;
     const held = this.#job?.held ?? [];
-    const untilMs = this.#guardDeadlineMs;
     this.#guard?.send({
       work: job,
       held,
-      untilMs,
+      ...this.#deadlines,
       graceMs,
       sentSigterm: this.#sentSigterm,
       isPaused: this.#isPaused,

@@ -50,9 +50,10 @@ async function pause(ms: number): Promise<void> {
 async function waitUntilAbandoned(): Promise<GuardOrder | null> {
   while (!holder.isGone) {
     const { order } = holder;
-    // Once raftkv has sent SIGTERM, it is stopping the job itself, so the guard ignores the deadline.
-    if (order !== null && !order.sentSigterm && machineMs() >= (order.untilMs ?? Infinity)) break;
-    await pause(POLL_MS);
+    // Once raftkv has sent SIGTERM, only the SIGKILL is left to the guard.
+    const leftMs = ((order?.sentSigterm === true ? order.killAtMs : order?.untilMs) ?? Infinity) - machineMs();
+    if (leftMs <= 0) break;
+    await pause(Math.min(POLL_MS, leftMs));
   }
   return holder.order;
 }
@@ -69,27 +70,23 @@ async function findByMark(plan: JobPlan): Promise<JobIdentity | null> {
   return command === undefined ? null : { ...plan, pid: command.pid, started: command.started };
 }
 
-async function killAfterGrace(
-  job: Job,
-  service: Service | null,
-  untilMs: number,
-  graceMs: number,
-): Promise<void> {
+async function killAfterGrace(job: Job, service: Service | null, order: GuardOrder): Promise<void> {
+  const { graceMs } = order;
+  // The order of an older raftkv has only one deadline.
+  const killAtMs = order.killAtMs ?? order.untilMs ?? Infinity;
   let graceEndMs = machineMs() + graceMs;
   while (!job.isOver()) {
     const isLate = machineMs() >= graceEndMs;
     if (service?.continueStop(isLate) === true || (isLate && job.grantsSecondGrace()))
       graceEndMs = machineMs() + graceMs;
-    // If raftkv is gone, the grace period is cut short, so that the job stops before another client gets the lock.
-    const killAtMs = holder.isGone ? Math.min(graceEndMs, untilMs) : graceEndMs;
-    if (outer.isKilling || machineMs() >= killAtMs) job.signal("SIGKILL");
-    await pause(POLL_MS);
+    const leftMs = Math.min(graceEndMs, killAtMs) - machineMs();
+    if (outer.isKilling || leftMs <= 0) job.signal("SIGKILL");
+    await pause(leftMs > 0 ? Math.min(POLL_MS, leftMs) : POLL_MS);
   }
 }
 
 async function guard(): Promise<void> {
   let job: Job | null = null;
-  let wasStopped = false;
   for (let order = await waitUntilAbandoned(); order !== null; order = await waitUntilAbandoned()) {
     // A raftkv that dies during the search may have started the command after the search began.
     const wasGone = holder.isGone;
@@ -108,24 +105,16 @@ async function guard(): Promise<void> {
       await pause(POLL_MS);
       continue;
     }
-    // Ctrl-Z pauses both raftkv and the job. A paused job is harmless, so the guard waits. When the job resumes, the
-    // guard waits once more, to give raftkv time to notice the lost lock and stop the job itself.
-    const isStopped = job.isStopped();
-    const mayWait = isStopped || wasStopped;
-    wasStopped = isStopped;
-    if (!holder.isGone && mayWait) {
-      await pause(POLL_STOPPED_MS);
-      continue;
-    }
     const service = identity.isService === true ? new Service(job, order.graceMs) : null;
     if (!order.sentSigterm) (service ?? job).signal("SIGTERM");
     else service?.signal("SIGTERM", ({ pid }) => pid === identity.pid);
-    if (order.isPaused === true) job.signal("SIGCONT");
+    // A job that was paused along with raftkv, as by Ctrl-Z, could not act on its SIGTERM.
+    if (order.isPaused === true || job.isStopped()) job.signal("SIGCONT");
     if (order.untilMs !== null) job.hurry();
     const what = holder.isGone ? "has exited" : "is stalled";
     if (order.untilMs === null) say("raftkv has exited: stopping its command");
-    else say(`raftkv lock ${what}: stopping its command, since the lock is not being renewed`);
-    return killAfterGrace(job, service, order.untilMs ?? Infinity, order.graceMs);
+    else if (holder.isGone || !order.sentSigterm) say(`raftkv lock ${what}: stopping its command, since the lock is not being renewed`);
+    return killAfterGrace(job, service, order);
   }
 }
 

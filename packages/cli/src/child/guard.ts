@@ -17,6 +17,8 @@ export interface GuardOrder {
   readonly held: readonly ProcessId[];
   /** The `machineMs()` time at which the command must be stopped, unless a later order extends it. Only a lock sets one. */
   readonly untilMs: number | null;
+  /** The time at which the command is killed, whatever is left of its grace period, because the lock is about to expire. */
+  readonly killAtMs?: number | null;
   readonly graceMs: number;
   /** Whether the command has already received SIGTERM, so that the guard does not send a second one. */
   readonly sentSigterm: boolean;

@@ -87,7 +87,7 @@ async function run(context: Context, argv: LockArguments, afterDashes: readonly 
       atLeastMs === null ? null : await Reservation.make(client, lock, atLeastMs).catch(giveUp);
     const { code, wasStalled } = await runHolding(lock, command, context, {
       graceMs,
-      marginPercent,
+      marginMs: (ttlSeconds * 1000 * marginPercent) / 100,
       isCommandOnly: argv.commandOnly,
     });
     if (lock.signal.aborted || wasStalled) {
@@ -126,13 +126,13 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
         .option("at-least", textOption("keep the lock taken for this long from the command's start", "none"))
         .option("ttl", timeoutOption("10s", "how long an unresponsive holder keeps the lock"))
         .option("margin", marginOption("the lock"))
-        .option("grace", timeoutOption("10s", "how long to wait between SIGTERM and SIGKILL"))
+        .option("grace", timeoutOption("10s", "how long to wait between SIGTERM and SIGKILL, if the lock lasts"))
         .option("command-only", flagOption("do not wait for or signal the command's child processes"))
         .epilogue(
           "The command receives the fencing token in RAFTKV_LOCK_TOKEN, the lock's key in RAFTKV_LOCK_KEY, and " +
             "the lock's name in RAFTKV_LOCK_NAME. The lock is held until all processes of the command's " +
             "session have exited, and signals are forwarded to all of them. If the lock is lost, they get " +
-            "SIGTERM and raftkv exits with 5 (LOCK_LOST). Otherwise the exit code is the command's own: 128 plus " +
+            "SIGTERM, and SIGKILL before the margin is over, and raftkv exits with 5 (LOCK_LOST). Otherwise the exit code is the command's own: 128 plus " +
             "the signal number if it was killed, 127 if it was not found, or 126 if it could not be run.",
         )
         .example("$0 lock locks/backup -- ./backup.sh --full", "run one backup at a time across all machines")
