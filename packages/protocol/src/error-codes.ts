@@ -385,7 +385,13 @@ export type ErrorCode = keyof typeof ERRORS;
 /** The codes that a node can send. The others originate in the client. */
 export type WireErrorCode = Exclude<
   ErrorCode,
-  "STREAM_TRIMMED" | "TLS_FAILED" | "MIXED_CLUSTERS" | "INVALID_VALUE" | "UNDO_CONFLICT" | "LOCK_LOST" | "CLOSED"
+  | "STREAM_TRIMMED"
+  | "TLS_FAILED"
+  | "MIXED_CLUSTERS"
+  | "INVALID_VALUE"
+  | "UNDO_CONFLICT"
+  | "LOCK_LOST"
+  | "CLOSED"
 >;
 
 /**

@@ -51,7 +51,8 @@ async function waitUntilAbandoned(): Promise<GuardOrder | null> {
   while (!holder.isGone) {
     const { order } = holder;
     // Once raftkv has sent SIGTERM, only the SIGKILL is left to the guard.
-    const leftMs = ((order?.sentSigterm === true ? order.killAtMs : order?.untilMs) ?? Infinity) - machineMs();
+    const leftMs =
+      ((order?.sentSigterm === true ? order.killAtMs : order?.untilMs) ?? Infinity) - machineMs();
     if (leftMs <= 0) break;
     await pause(Math.min(POLL_MS, leftMs));
   }
@@ -113,7 +114,8 @@ async function guard(): Promise<void> {
     if (order.untilMs !== null) job.hurry();
     const what = holder.isGone ? "has exited" : "is stalled";
     if (order.untilMs === null) say("raftkv has exited: stopping its command");
-    else if (holder.isGone || !order.sentSigterm) say(`raftkv lock ${what}: stopping its command, since the lock is not being renewed`);
+    else if (holder.isGone || !order.sentSigterm)
+      say(`raftkv lock ${what}: stopping its command, since the lock is not being renewed`);
     return killAfterGrace(job, service, order);
   }
 }

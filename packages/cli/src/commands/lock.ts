@@ -126,7 +126,10 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
         .option("at-least", textOption("keep the lock taken for this long from the command's start", "none"))
         .option("ttl", timeoutOption("10s", "how long an unresponsive holder keeps the lock"))
         .option("margin", marginOption("the lock"))
-        .option("grace", timeoutOption("10s", "how long to wait between SIGTERM and SIGKILL, if the lock lasts"))
+        .option(
+          "grace",
+          timeoutOption("10s", "how long to wait between SIGTERM and SIGKILL, if the lock lasts"),
+        )
         .option("command-only", flagOption("do not wait for or signal the command's child processes"))
         .epilogue(
           "The command receives the fencing token in RAFTKV_LOCK_TOKEN, the lock's key in RAFTKV_LOCK_KEY, and " +

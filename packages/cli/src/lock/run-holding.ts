@@ -64,7 +64,9 @@ export async function runHolding(
   };
   const kill = (): void => {
     child.kill();
-    context.err.write(`sending SIGKILL to ${child.program}: a larger --ttl or --margin gives it more time to stop\n`);
+    context.err.write(
+      `sending SIGKILL to ${child.program}: a larger --ttl or --margin gives it more time to stop\n`,
+    );
   };
   const onLost = (): void => {
     if (hasHandledLoss) return;

@@ -47,9 +47,14 @@ interface MirrorContext {
   readonly timeoutMs: number;
 }
 
-const MIRROR_OPTIONS = new OptionNames<MirrorOptions<unknown>>(
-  { ...REQUEST_NAMES, schema: true, onChange: true, onInvalid: true, maxBytes: true, consistency: true },
-);
+const MIRROR_OPTIONS = new OptionNames<MirrorOptions<unknown>>({
+  ...REQUEST_NAMES,
+  schema: true,
+  onChange: true,
+  onInvalid: true,
+  maxBytes: true,
+  consistency: true,
+});
 const MAX_BYTES = 64 * 1024 * 1024;
 
 /**

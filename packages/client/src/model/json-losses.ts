@@ -52,7 +52,10 @@ function hiddenKind(value: object, tag: string): string | null {
   // The last prototype is Object's, of which each vm context has its own.
   for (let type = prototypeOf(value); type !== null && prototypeOf(type) !== null; type = prototypeOf(type)) {
     // Without any public field, the methods and getters of a class must take their content from elsewhere.
-    if (hasPrivateFields(type) || (isEmpty && Object.getOwnPropertyNames(type).some((name) => name !== "constructor")))
+    if (
+      hasPrivateFields(type) ||
+      (isEmpty && Object.getOwnPropertyNames(type).some((name) => name !== "constructor"))
+    )
       return `an object of the class ${type.constructor.name}, which has private fields and no toJSON()`;
   }
   return null;

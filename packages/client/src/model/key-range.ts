@@ -60,7 +60,9 @@ function boundWithin({ start, end }: KeyRange, name: "start" | "end", given: unk
   const bound = toBytes("key", given);
   const toEnd = end === null ? -1 : Buffer.compare(bound, end);
   if (Buffer.compare(bound, start) >= 0 && (toEnd < 0 || (toEnd === 0 && name === "end"))) return bound;
-  throw invalid(`a range has a prefix and "${name}" outside it: a bound is a whole key that begins with the prefix`);
+  throw invalid(
+    `a range has a prefix and "${name}" outside it: a bound is a whole key that begins with the prefix`,
+  );
 }
 
 /** Checks the option names of the method named `call`, and the fields of its range. */
@@ -73,7 +75,8 @@ export function checkKeysAndOptions<Options extends object>(
   names.check(call, options, keys);
   checkRangeFields(keys, (field, value) => {
     // An option inside the range has no effect, unless the same object is also passed as the options.
-    if (!names.names.includes(field) || Reflect.get(Object(options), field) === value) return names.passes(field);
+    if (!names.names.includes(field) || Reflect.get(Object(options), field) === value)
+      return names.passes(field);
     throw invalid(`a range has no field "${field}": it belongs in the options of ${call}(), after the range`);
   });
 }

@@ -58,7 +58,9 @@ export class Txn<K extends Bytes = Bytes> {
       if ((condition as Compare | undefined)?.range === undefined)
         throw invalid("if() takes conditions such as compare(key).version.equals(0)");
     }
-    return compares.length === 0 ? this : this.#next([...this.#compares, ...compares], this.#then, this.#else);
+    return compares.length === 0
+      ? this
+      : this.#next([...this.#compares, ...compares], this.#then, this.#else);
   }
 
   /** Adds operations that run if all compares hold. */
@@ -94,7 +96,11 @@ export class Txn<K extends Bytes = Bytes> {
     if (this.#isExtended) throw invalid(EXTENDED);
     const [then, otherwise] = [this.#then.map(toOperation), this.#else.map(toOperation)];
     const ops = (operations: readonly Operation[]) => operations.map(({ op }) => op);
-    return { txn: { compares: this.#compares, then: ops(then), else: ops(otherwise) }, then, else: otherwise };
+    return {
+      txn: { compares: this.#compares, then: ops(then), else: ops(otherwise) },
+      then,
+      else: otherwise,
+    };
   }
 
   #next(compares: readonly Compare[], then: readonly Step[], otherwise: readonly Step[]): Txn<K> {

@@ -14,7 +14,16 @@ const SHARED_BY_ALL = ["timeoutMs", "signal", "consistency"];
 const SWITCHES = ["countOnly", "keysOnly", "previous", "noPut", "noDelete", "witness", "learner", "force"];
 
 /** Options that must be booleans, because a string such as "true" would have no effect. */
-const BOOLEANS = [...SWITCHES, "anyKey", "keepTtl", "onlyIfExists", "skipStreams", "wait", "sessions", "exact"];
+const BOOLEANS = [
+  ...SWITCHES,
+  "anyKey",
+  "keepTtl",
+  "onlyIfExists",
+  "skipStreams",
+  "wait",
+  "sessions",
+  "exact",
+];
 
 /** The size limit of `#unrelatedFields`. Field names may come from a program's data, so their number is unbounded. */
 const UNRELATED_FIELDS_MAX = 100;
@@ -74,7 +83,9 @@ export class OptionNames<Options extends object> {
     // An expression such as `isUrgent && { timeoutMs: 100 }` yields a falsy value that means "no options".
     if (options !== null && (this.#leniency.mayBeCallback === true || !options)) return;
     const kind = options === null ? "null" : `a ${typeof options}`;
-    throw invalid(`the options of ${call}() are ${kind}: an object is expected, with ${this.names.join(", ")}`);
+    throw invalid(
+      `the options of ${call}() are ${kind}: an object is expected, with ${this.names.join(", ")}`,
+    );
   }
 
   /** `mistakenName` judges only the name, so its "no" can be cached. `misspeltOption` also looks at the values. */
@@ -98,7 +109,9 @@ export function isRecordOf(options: object, subject: unknown): boolean {
   if (subject === undefined || options === subject) return options === subject;
   // `get("user/", { prefix: "user/" })` and `{ key, prefix: true }` ask for a range, as users of etcdctl would.
   const { prefix, start } = options as { readonly prefix?: unknown; readonly start?: unknown };
-  return prefix !== true && prefix !== subject && start !== subject && Object.values(options).includes(subject);
+  return (
+    prefix !== true && prefix !== subject && start !== subject && Object.values(options).includes(subject)
+  );
 }
 
 /** Checks an object that is not a call's options, such as `tls`. @throws {RaftKvError} INVALID_ARGUMENT. */

@@ -120,9 +120,14 @@ export const WORKER_OPTIONS = new OptionNames<WorkerOptions>(
   { concurrency: true, ttlSeconds: true, onError: true, timeLimitMs: true, rate: true },
   OF_JOBS,
 );
-export const SCHEDULE_OPTIONS = new OptionNames<ScheduleOptions & RequestOptions>(
-  { cron: true, timeZone: true, data: true, overlap: true, ...JOB_AND_SCHEDULE_NAMES, ...REQUEST_NAMES },
-);
+export const SCHEDULE_OPTIONS = new OptionNames<ScheduleOptions & RequestOptions>({
+  cron: true,
+  timeZone: true,
+  data: true,
+  overlap: true,
+  ...JOB_AND_SCHEDULE_NAMES,
+  ...REQUEST_NAMES,
+});
 export const LIST_OPTIONS = new OptionNames<JobListOptions>({ state: true, ...REQUEST_NAMES });
 
 /** A shorter window would be over before its permits arrive. */

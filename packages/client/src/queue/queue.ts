@@ -31,13 +31,7 @@ import { JOB_STATES, readJob, readJobs } from "./job-info.js";
 import type { JobInfo } from "./job-info.js";
 import { encodeJob } from "./layout.js";
 import { nameInLine } from "./lines.js";
-import {
-  ADD_OPTIONS,
-  JOB_OPTIONS,
-  LIST_OPTIONS,
-  QUEUE_OPTIONS,
-  SCHEDULE_OPTIONS,
-} from "./queue-options.js";
+import { ADD_OPTIONS, JOB_OPTIONS, LIST_OPTIONS, QUEUE_OPTIONS, SCHEDULE_OPTIONS } from "./queue-options.js";
 import {
   toAmount,
   toChoice,

@@ -29,9 +29,13 @@ export interface TryLockOptions extends Omit<LockOptions, "wait"> {
   readonly wait: false;
 }
 
-const LOCK_OPTIONS = new OptionNames<LockOptions | TryLockOptions>(
-  { ...REQUEST_NAMES, ttlSeconds: true, marginPercent: true, wait: true, holders: true },
-);
+const LOCK_OPTIONS = new OptionNames<LockOptions | TryLockOptions>({
+  ...REQUEST_NAMES,
+  ttlSeconds: true,
+  marginPercent: true,
+  wait: true,
+  holders: true,
+});
 
 export class Lock {
   readonly name: string;

@@ -50,9 +50,11 @@ interface Caller {
   readonly reject: (error: unknown) => void;
 }
 
-const REGISTER_OPTIONS = new OptionNames<RegisterOptions>(
-  { ...REQUEST_NAMES, ttlSeconds: true, health: true },
-);
+const REGISTER_OPTIONS = new OptionNames<RegisterOptions>({
+  ...REQUEST_NAMES,
+  ttlSeconds: true,
+  health: true,
+});
 /** A timer cannot wait for a third of the longest TTL. */
 const HEALTH_INTERVAL_MS_MAX = 3_600_000;
 
