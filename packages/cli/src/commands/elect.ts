@@ -59,9 +59,9 @@ async function run(
   const value = textArgument("VALUE", argv.value ?? "");
   // A value that begins with a dash has to follow `--`.
   if (afterDashes.length === 1 && /^[^-]/.test(value))
-    context.err.write(
-      `warning: elect runs no program, and takes ${JSON.stringify(value)} for its VALUE; ` +
-        "to run a program on one machine at a time, use `raftkv lock NAME -- COMMAND…`\n",
+    throw usageError(
+      `elect runs no program, so give the VALUE ${JSON.stringify(value)} without --; ` +
+        "to run a program on one machine at a time, use `raftkv lock NAME -- COMMAND…`",
     );
   if (argv.listen) endWithReader(context);
   await withClient(context, argv, async (client) => {

@@ -14,7 +14,6 @@ import type { ComparePlan, Keys, OperationPlan, Relation, TxnPlan } from "./plan
 // Binary data goes in `keyBase64`, `valueBase64` and similar fields.
 
 type Fields = Readonly<Record<string, unknown>>;
-type Warn = (text: string) => void;
 
 /** This duplicates the cluster's limit, because a far deeper transaction would overflow the stack on its way there. */
 const DEPTH_MAX = 4;
@@ -94,7 +93,7 @@ function oneOf<T extends string>(value: unknown, name: string, allowed: readonly
   throw badTxn(where, `${name} is ${JSON.stringify(value)}, but must be one of ${allowed.join(" ")}`);
 }
 
-function compareIn(value: unknown, where: string, warn: Warn): ComparePlan {
+function compareIn(value: unknown, where: string): ComparePlan {
   const names = [...KEY_FIELDS, "target", "relation", "operand", "operandBase64"];
   const fields = fieldsOf(value, where, names);
   const name = oneOf(fields["target"], "target", Object.keys(TARGETS) as (keyof typeof TARGETS)[], where);
@@ -102,14 +101,13 @@ function compareIn(value: unknown, where: string, warn: Warn): ComparePlan {
   const target = TARGETS[name];
   const keys = keysIn(fields, where);
   if (target === "value") return { target, keys, relation, operand: required(fields, "operand", where) };
-  if (fields["operand"] === undefined) throw badTxn(where, "operand is missing");
-  if (fields["operand"] === null) warn(`${where}: operand is null, which is treated as 0`);
+  if ((fields["operand"] ?? null) === null) throw badTxn(where, "operand is missing");
   if ((fields["operandBase64"] ?? null) !== null)
-    warn(`${where}: operandBase64 is ignored, since only a value is compared with bytes`);
+    throw badTxn(where, "operandBase64 is given, but only a value is compared with bytes");
   return { target, keys, relation, operand: numberIn(fields, "operand", where) };
 }
 
-function operationIn(value: unknown, where: string, warn: Warn): OperationPlan {
+function operationIn(value: unknown, where: string): OperationPlan {
   const op = oneOf(
     (value as Fields | null)?.["op"],
     "op",
@@ -165,7 +163,7 @@ function operationIn(value: unknown, where: string, warn: Warn): OperationPlan {
       // The path has one part for each enclosing transaction.
       if (where.split(".").length >= DEPTH_MAX)
         throw usageError(`transactions are nested more than ${DEPTH_MAX} levels deep`, "INVALID_ARGUMENT");
-      return { op, plan: planIn(value, where, warn, ["op"]) };
+      return { op, plan: planIn(value, where, ["op"]) };
   }
 }
 
@@ -181,7 +179,7 @@ function listIn<T>(
   return value.map((item, index) => each(item, `${path}[${index}]`));
 }
 
-function planIn(value: unknown, where: string, warn: Warn, extraFields: readonly string[] = []): TxnPlan {
+function planIn(value: unknown, where: string, extraFields: readonly string[] = []): TxnPlan {
   const fields = fieldsOf(value, where === "" ? "at the top level" : where, [
     "if",
     "then",
@@ -189,14 +187,14 @@ function planIn(value: unknown, where: string, warn: Warn, extraFields: readonly
     ...extraFields,
   ]);
   return {
-    compares: listIn(fields, "if", where, (compare, at) => compareIn(compare, at, warn)),
-    then: listIn(fields, "then", where, (operation, at) => operationIn(operation, at, warn)),
-    else: listIn(fields, "else", where, (operation, at) => operationIn(operation, at, warn)),
+    compares: listIn(fields, "if", where, (compare, at) => compareIn(compare, at)),
+    then: listIn(fields, "then", where, (operation, at) => operationIn(operation, at)),
+    else: listIn(fields, "else", where, (operation, at) => operationIn(operation, at)),
   };
 }
 
 /** @throws {CliError} BAD_INPUT, with the path of the invalid field. */
-export function parseTxnJson(text: string, warn: Warn = () => undefined): TxnPlan {
+export function parseTxnJson(text: string): TxnPlan {
   let value: unknown;
   try {
     value = JSON.parse(text);
@@ -205,5 +203,5 @@ export function parseTxnJson(text: string, warn: Warn = () => undefined): TxnPla
   }
   const repeated = repeatedField(text);
   if (repeated !== null) throw badTxn("as JSON", `an object has the field ${JSON.stringify(repeated)} twice`);
-  return planIn(value, "", warn);
+  return planIn(value, "");
 }

@@ -386,7 +386,9 @@ describe("the commands that run a program", () => {
     });
   });
 
-  it("elect warns that it runs no program @long", async () => {
-    await start([...wrapper("elect", key), "./scheduler.sh"]).printed(/warning: .*raftkv lock/);
+  it("elect refuses a program, which it would not run @long", async () => {
+    const run = start([...wrapper("elect", key), "./scheduler.sh"]);
+    await run.printed(/error: .*raftkv lock/);
+    expect(await run.ended()).to.equal(2);
   });
 });

@@ -4,6 +4,7 @@ import type { Cluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { gzipSync } from "node:zlib";
 import { PATIENTLY } from "../support/captured.js";
 import { Command } from "./running.js";
 
@@ -29,7 +30,7 @@ describe("the errors and warnings of raftkv import and kv txn", () => {
     writeFileSync(join(cluster.dir, "password"), "secret");
   });
 
-  async function run(line: string, input: string): Promise<Command> {
+  async function run(line: string, input: string | Buffer): Promise<Command> {
     const env = {
       RAFTKV_ENDPOINTS: cluster.endpoint("n1"),
       RAFTKV_USER: "root",
@@ -146,15 +147,23 @@ describe("the errors and warnings of raftkv import and kv txn", () => {
     );
   });
 
-  it("warns of a transaction's operand that is null, as from a variable that was not set", async () => {
-    const compare = { key: "none", target: "version", relation: "=", operand: null };
-    const { said } = await run("kv txn", JSON.stringify({ if: [compare] }));
-    expect(said).to.match(/^warning: if\[0\]: operand is null.*\nSUCCESS/);
+  it("appends a compressed file line by line only with --verbatim", async () => {
+    const gzip = gzipSync("a line");
+    expect((await run("stream append zipped", gzip)).said).to.match(/^error: .*--verbatim.*BAD_INPUT/);
+    expect(await root.count({ prefix: "zipped" })).to.equal(0);
+    await run("stream append zipped --verbatim", gzip);
+    expect(await root.count({ prefix: "zipped" })).to.be.above(0);
   });
 
-  it("warns that operandBase64 is ignored when the comparison's target is not the value", async () => {
+  it("refuses a transaction's operand that is null, as from a variable that was not set", async () => {
+    const compare = { key: "none", target: "version", relation: "=", operand: null };
+    const { said } = await run("kv txn", JSON.stringify({ if: [compare] }));
+    expect(said).to.match(/^error: .*if\[0\]: operand is missing/);
+  });
+
+  it("refuses operandBase64 if the comparison's target is not the value", async () => {
     const compare = { key: "none", target: "version", relation: "=", operand: 0, operandBase64: "AQ==" };
     const { said } = await run("kv txn", JSON.stringify({ then: [{ op: "txn", if: [compare] }] }));
-    expect(said).to.match(/^warning: then\[0\]\.if\[0\]: operandBase64 is ignored.*\nSUCCESS/);
+    expect(said).to.match(/^error: .*then\[0\]\.if\[0\]: operandBase64 is given/);
   });
 });

@@ -37,9 +37,8 @@ async function readPlan(context: Context, argv: ClusterOptions): Promise<TxnPlan
   if (text.trim() === "") throw usageError("standard input is empty: expected a transaction", "BAD_INPUT");
   const kind = kindOf(Buffer.from(text));
   if (kind !== null) throw usageError(`standard input is ${kind.says}`, "BAD_INPUT");
-  const warn = (line: string): void => void context.err.write(`warning: ${line}\n`);
   try {
-    return text.trimStart().startsWith("{") ? parseTxnJson(text, warn) : parseTxnText(text);
+    return text.trimStart().startsWith("{") ? parseTxnJson(text) : parseTxnText(text);
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;
     throw usageError(

@@ -7,7 +7,7 @@ import { dataInput } from "../../connect/login.js";
 import { withClient } from "../../connect/cluster-request.js";
 import type { Chosen, Context } from "../../base/context.js";
 import { untilSignalled } from "../../base/ending-signals.js";
-import { CliError } from "../../base/errors.js";
+import { CliError, usageError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
 import type { ExitCode } from "../../base/exit-codes.js";
 import type { Encoding } from "../../input/byte-text.js";
@@ -95,11 +95,11 @@ async function runThroughOutages(
   }
 }
 
-/** Records may be binary, so a compressed log or a snapshot is appended too, cut at its newline bytes. */
-function warnIfBinaryFile(context: Context, firstLine: Buffer | undefined): void {
+/** A compressed log or a snapshot would be cut at its newline bytes, and lose the carriage returns before them. */
+function refuseBinaryFile(firstLine: Buffer | undefined): void {
   const kind = firstLine === undefined ? null : kindOf(firstLine);
   if (kind !== null && (kind.id === "snapshot" || firstLine?.includes(0) === true))
-    context.err.write(`warning: standard input is appended line by line, although it is ${kind.says}\n`);
+    throw usageError(`standard input is ${kind.says}: --verbatim appends it line by line`, "BAD_INPUT");
 }
 
 async function beginReading(
@@ -110,7 +110,7 @@ async function beginReading(
   if ((input as { isTTY?: boolean }).isTTY === true)
     context.err.write("each line is a record; finish with Ctrl-D\n");
   const ahead = await readAhead(input, verbatim);
-  if (!verbatim) warnIfBinaryFile(context, ahead.first[0]);
+  if (!verbatim) refuseBinaryFile(ahead.first[0]);
   return ahead;
 }
 
