@@ -1,50 +1,72 @@
+import { runInNewContext } from "node:vm";
 import { expect } from "chai";
 import { encodeJson } from "../dist/model/schema.js";
-import { warningsOf } from "./support/warnings.js";
 
+class Money {
+  readonly currency = "EUR";
+  readonly #cents = 4711;
+  cents(): number {
+    return this.#cents;
+  }
+}
+
+class Price extends Money {}
+
+/** This is how a compiler writes a private field for an older target. */
+const TEXTS = new WeakMap<object, string>();
 class Secret {
-  readonly #text = "secret";
-  reveal(): string {
-    return this.#text;
+  get text(): string | undefined {
+    return TEXTS.get(this);
   }
 }
 
 class Point {
   x = 1;
+  get far(): boolean {
+    return this.#isBeyond(9);
+  }
+  #isBeyond(limit: number): boolean {
+    return this.x > limit;
+  }
+}
+
+class Filters {
+  declare readonly name?: string;
 }
 
 describe("encodeJson", () => {
-  it("encodes a value that loses data as JSON.stringify does, with one warning for each kind of loss", async () => {
-    const lossy = {
-      Blob: new Blob(["a"]),
-      RangeError: Object.assign(new RangeError("a"), { code: 7 }),
-      RegExp: /a/,
-      Uint16Array: new Uint16Array(2),
-      Secret: new Secret(),
-      "-Infinity": -Infinity,
-      "invalid Date": new Date(Number.NaN),
-    };
-    for (const [kind, field] of Object.entries(lossy)) {
-      const value = { list: [{ field }, { field }] };
-      const warnings = await warningsOf(() =>
-        expect(encodeJson(value, null)).to.equal(JSON.stringify(value)),
-      );
-      expect(warnings, kind).to.have.length(1);
-      expect(warnings[0]).to.contain(kind).and.contain('"field"');
-    }
+  it("refuses what JSON would empty or change, and names the field", () => {
+    const lossy: readonly (readonly [string, unknown])[] = [
+      ["NaN", Number.NaN],
+      ["NaN", Object(Number.NaN)],
+      ["NaN", { toJSON: () => Number.NaN }],
+      ["-Infinity", -Infinity],
+      ["invalid Date", new Date(Number.NaN)],
+      ["symbol", Symbol("a")],
+      ["Map", { toJSON: () => new Map() }],
+      ["Promise", Promise.resolve()],
+      ["Blob", new Blob(["a"])],
+      ["RangeError", Object.assign(new RangeError("a"), { code: 7 })],
+      ["RegExp", /a/],
+      ["Uint16Array", new Uint16Array(2)],
+      ["URLSearchParams", new URLSearchParams("a=b")],
+      ["Money", new Money()],
+      ["Money", new Price()],
+      ["Secret", new Secret()],
+    ];
+    for (const [kind, field] of lossy)
+      expect(() => encodeJson({ list: [1, { field, after: 1 }] }, null), kind)
+        .to.throw(new RegExp(`"field" is .*${kind}`))
+        .with.property("code", "INVALID_VALUE");
+    expect(() => encodeJson([() => 1], null)).to.throw("is a function");
   });
 
-  it("does not warn of values that keep their contents", async () => {
+  it("stores dates, undefined, methods, Buffers, public fields and what toJSON() returns", () => {
     const kept = [
-      {},
-      [],
-      null,
-      Object.create(null),
-      new Point(),
-      new Date(),
-      new URL("http://a"),
-      { a: undefined },
+      [{}, [], null, Object.create(null), runInNewContext("({ a: {}, b: [new Date()] })")],
+      [new Date(), undefined, { a: undefined, method() {} }, Buffer.from("a")],
+      [new Point(), new Filters(), new URL("http://a"), Object.assign(new Money(), { toJSON: () => 4711 })],
     ];
-    expect(await warningsOf(() => encodeJson(kept, null))).to.deep.equal([]);
+    expect(encodeJson(kept, null)).to.equal(JSON.stringify(kept));
   });
 });

@@ -41,6 +41,32 @@ describe("client.json()", () => {
     expect(await codeOf(users.page())).to.equal("INVALID_VALUE");
   });
 
+  it("does not write back a number of another language's program that JavaScript would round", async () => {
+    const values = real.client.json<object>({ prefix: "é/" });
+    const changes = [
+      () => values.update("n", (value) => ({ ...value, seen: true })),
+      () => real.client.stm(async (tx) => values.in(tx).put("n", { ...(await values.in(tx).get("n")) })),
+    ];
+    for (const change of changes) {
+      for (const number of [
+        "9007199254740993",
+        "-1152921504606846976",
+        "0.12345678901234567891",
+        "1e400",
+        "1E-400",
+      ]) {
+        await real.client.put("é/n", `{"id":${number}}`);
+        expect(await codeOf(change()), number).to.equal("INVALID_VALUE");
+        expect((await real.client.get("é/n"))?.text()).to.equal(`{"id":${number}}`);
+      }
+      const exact =
+        '[9007199254740992,0.30000000000000004,0.10000000000000001,1.0,0,1e300,"\\"9007199254740993"]';
+      await real.client.put("é/n", `{"list":${exact}}`);
+      await change();
+      expect(await values.get("n")).to.deep.include({ list: JSON.parse(exact) as unknown });
+    }
+  });
+
   it("reads values back with the schema's type, defaults and transformations", async () => {
     const { prefix, users } = fresh();
     await users.put("7", { name: "Alice", at: new Date(5) });

@@ -83,7 +83,7 @@ describe("the marginPercent of a lease", () => {
         const keeper = {
           renew: () => resolve("tried again"),
           keepUp: () => {},
-          revoke: async () => {},
+          revoke: async () => ({ deleted: 0 }),
           forget: () => {},
           dispatcher: { hedge: null },
         };

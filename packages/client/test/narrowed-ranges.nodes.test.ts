@@ -73,19 +73,17 @@ describe("a range with a prefix and also a start or an end", () => {
     expect(permissions.map(({ range }) => Buffer.from(range.end ?? []).toString())).to.deep.equal(["o/2"]);
   });
 
-  it("refuses a deletion or a grant with a bound outside the prefix, while a read ignores that bound", async () => {
-    const warnings: string[] = [];
-    for (const bound of [{ end: "2" }, { end: "p" }, { start: "a" }, { start: "o0" }, { end: 2 }]) {
+  it("refuses a bound outside the prefix", async () => {
+    for (const bound of [{ end: "2" }, { end: "p" }, { start: "a" }, { start: "o0" }]) {
       const keys = js({ ...WHOLE_PREFIX, ...bound });
       for (const call of [
         () => client.delete(keys),
         () => del(keys),
+        () => client.count(keys),
         () => client.auth.allow("r", "read", keys),
       ])
         expect(await refusal(call)).to.include("outside it");
-      warnings.push(...(await warningsOf(async () => void expect(await client.count(keys)).to.equal(3))));
     }
-    expect(warnings.join()).to.include("start and end are ignored");
     expect(await refusal(() => client.delete({ prefix: "o/", end: "o/" }))).to.include("before its start");
     expect(await remainingKeys()).to.deep.equal(ALL);
   });
@@ -128,14 +126,11 @@ describe("a range with a prefix and also a start or an end", () => {
     expect(await remainingKeys()).to.deep.equal(ALL);
   });
 
-  it("tolerates an unsupported field whose value restricts nothing", async () => {
-    await warningsOf(async () => {
-      await client.put("a", "v", js({ dryRun: false, ttlSeconds: 600, expiresAt: 1 }));
-      await client.put("z", "v", js({ key: "z", expires: 1 }));
-      await client.delete({ prefix: "o/1" }, js({ prefix: "o/", revision: 0 }));
-      const query = { prefix: "o/", end: "o/3" };
-      await client.delete(query, js(query));
-    });
+  it("accepts the fields of a record, and a bound in the options that only repeats the range", async () => {
+    await client.put("z", "v", js({ key: "z", expires: 1 }));
+    await client.delete({ prefix: "o/1" }, js({ prefix: "o/" }));
+    const query = { prefix: "o/", end: "o/3" };
+    await client.delete(query, js(query));
     expect(await remainingKeys()).to.deep.equal(["a", "o/3", "z"]);
   });
 });

@@ -123,10 +123,11 @@ describe("a client whose machine wakes from a suspend (C33)", () => {
       cluster.driver.machine.bootedAtMs -= 86_400_000;
       await pause(500);
       expect(lease.remainingMs).to.be.within(28_000, 29_000);
-      // Both jumps together look like a suspend, which costs only a renewal.
+      // A later step of the wall clock makes a suspend of it, but none that is longer than the step.
+      cluster.cut("driver", "n1");
       jump(cluster, 5_000, "setting");
       await pause(1_000);
-      expect(lease.remainingMs).to.be.within(28_000, 30_000);
+      expect(lease.remainingMs).to.be.within(22_000, 23_000);
     }));
 
   for (const ms of [3_600_000, -3_600_000])

@@ -1,12 +1,9 @@
-// By default, the client refuses an unknown option only if it is clearly a mistake, such as a misspelling.
-// RAFTKV_UNKNOWN_OPTIONS=refuse extends that to the doubtful cases, and =warn turns refusals into warnings.
 import { compare, connect, del, get, put } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { expect } from "chai";
 import { fakeCluster } from "./support/fake-cluster.js";
 import type { FakeCluster } from "./support/fake-cluster.js";
 import { cleanUp, failure } from "./support/help.js";
-import { warningsOf } from "./support/warnings.js";
 
 /** Passes a value as JavaScript would, without types. */
 const js = (value: unknown): never => value as never;
@@ -22,18 +19,12 @@ describe("the check of option names", () => {
     client = await cluster.connect();
     for (const key of ["user/1", "user/2", "z"]) cluster.state.put(key, "v");
   });
-  afterEach(async () => {
-    delete process.env["RAFTKV_UNKNOWN_OPTIONS"];
-    await cleanUp();
-  });
-
-  const refuseAll = (): void => void (process.env["RAFTKV_UNKNOWN_OPTIONS"] = "refuse");
+  afterEach(cleanUp);
 
   const refusal = async (call: () => unknown): Promise<string> =>
     (await failure((async () => call())(), "INVALID_ARGUMENT")).message;
 
-  it("refuses an unknown option in every call with RAFTKV_UNKNOWN_OPTIONS=refuse, and writes nothing", async () => {
-    refuseAll();
+  it("refuses an unknown option in every call, and writes nothing", async () => {
     const lock = await client.lock("held");
     const lease = await client.lease({ ttlSeconds: 60 });
     const election = client.election("e");
@@ -125,16 +116,27 @@ describe("the check of option names", () => {
   });
 
   it("refuses an option in the wrong place if it would have changed the outcome", async () => {
+    const limited = { ...USERS, limit: 1 };
     const cases: readonly (readonly [() => unknown, string])[] = [
       [() => client.delete(USERS, js({ limit: 1 })), 'no option "limit"'],
-      [() => del(js({ ...USERS, limit: 1 })), 'no option "limit"'],
+      [() => del(js({ ...USERS, limit: 1 })), 'no field "limit"'],
       [() => client.get("user/", js({ prefix: true })), "{ prefix } in the place of the key"],
       [() => client.put("k", "v", js(60)), "are a number"],
       [() => client.put("k", "v", js(null)), "are null"],
-    ];
-    for (const [call, words] of cases) expect(await refusal(call)).to.include(words);
-    refuseAll();
-    const doubtful: typeof cases = [
+      [() => client.delete(js(limited), js(limited)), 'no field "limit"'],
+      [() => client.delete("user/", js({ key: "user/", prefix: true })), 'no option "key"'],
+      [() => client.put("k", "v", js({ previous: "true" })), '"previous" of put() is of type string'],
+      [() => client.put("k", "v", { lease: 7, ttlSeconds: 60 }), "ttlSeconds cannot be combined with lease"],
+      [() => client.mirror(USERS, js({ consistency: "eventual" })), 'consistency is "eventual"'],
+      [() => client.streams(js({ prefix: "", limit: 1 })).next(), "options go in the second"],
+      [
+        () => client.changeCatalog(1, js([{ routeId: 1, start: "", end: null, groupId: 1, weight: 2 }])),
+        '"weight"',
+      ],
+      [() => connect(js({ endpoints: ["127.0.0.1:1"], tls: { servername: "n1" } })), 'mean "serverName"'],
+      [() => client.withLock("l", function* () {}), "is a generator"],
+      [() => client.stm(async function* () {}), "is a generator"],
+      [() => client.election("e").run("me", function* () {}), "is a generator"],
       [() => client.delete("z", js({ revision: 1 })), 'no option "revision"'],
       [() => client.count(USERS, js({ minModRevision: 2 })), 'no option "minModRevision"'],
       [() => client.getRange(js({ ...USERS, order: "descending" })), "belongs in the options of getRange()"],
@@ -144,7 +146,7 @@ describe("the check of option names", () => {
       [() => client.election("e").campaign("me", js({ ttlSeconds: 2 })), "election() takes it"],
       [() => client.get("k", js(new AbortController().signal)), "get() has no option"],
     ];
-    for (const [call, words] of doubtful) expect(await refusal(call)).to.include(words);
+    for (const [call, words] of cases) expect(await refusal(call)).to.include(words);
     expect(cluster.leader.requests).to.deep.equal([]);
   });
 
@@ -163,7 +165,6 @@ describe("the check of option names", () => {
   });
 
   it("lets related calls share one options object", async () => {
-    refuseAll();
     const common = { timeoutMs: 30_000, signal: new AbortController().signal };
     await client.watch("k", common).started;
     await client
@@ -191,55 +192,45 @@ describe("the check of option names", () => {
   });
 
   it("accepts a flag of another call only if it is false", async () => {
-    refuseAll();
     expect((await client.getRange(USERS, js({ countOnly: false }))).entries).to.have.length(2);
     await client.put("k", "v", js({ keysOnly: false, force: false }));
     await failure(client.getRange(USERS, js({ countOnly: true })), "INVALID_ARGUMENT");
     await failure(client.put("k", "v", js({ sync: false })), "INVALID_ARGUMENT");
   });
 
-  it("lets the call proceed with RAFTKV_UNKNOWN_OPTIONS=warn, and warns once of each mistake", async () => {
-    process.env["RAFTKV_UNKNOWN_OPTIONS"] = "warn";
-    const warnings = await warningsOf(async () => {
-      await client.put("k", "1", js({ ttl: 1 }));
-      await client.put("k", "2", js({ ttl: 2 }));
-      expect((await client.getRange(js("k"))).entries.map((kv) => kv.text())).to.deep.equal(["2"]);
-    });
-    expect(warnings).to.have.length(2);
-    expect(warnings[0]).to.include('put() has no option "ttl"');
-    expect(warnings[1]).to.include("getRange() takes a range, not a key");
+  it("accepts empty options, the index that map() passes, and a program's own objects as options", async () => {
+    await client.put("k", "v", js({ ttl: undefined, colour: null }));
+    await client.put("k", "v", js(false));
+    const row = { key: "row", value: "v", previous: true, writer: "me" };
+    expect(await client.put(row.key, row.value, row)).to.have.property("previous", null);
+    const plan = { op: "get", keys: USERS, limit: 1 };
+    expect(get(plan.keys, plan).op).to.include({ limit: 1 });
+    const query = { ...USERS, limit: 1 };
+    expect((await client.getRange(query, query)).entries).to.have.length(1);
+    expect(await client.count(query)).to.equal(2);
+    expect((await client.getRange({ prefix: query.prefix }, query)).entries).to.have.length(1);
+    const span = { start: Buffer.from("user/"), end: Buffer.from("user0"), limit: 1 };
+    expect(await client.count({ start: span.start, end: span.end }, js(span))).to.equal(2);
+    const feed = { ...USERS, fromRevision: 1 };
+    await client.watch({ prefix: feed.prefix }, feed).started;
+    const [route] = (await client.catalog()).routes;
+    expect(await client.count(js(route))).to.equal(5);
+    await client
+      .txn()
+      .then(...["k", "row"].map(js(del)).map(js))
+      .commit();
+    expect(cluster.state.keys.size).to.equal(3);
   });
 
-  it("accepts empty options, the index that map() passes, and a program's own objects as options", async () => {
-    await warningsOf(async () => {
-      await client.put("k", "v", js({ ttl: undefined, colour: null }));
-      await client.put("k", "v", js(false));
-      const row = { key: "row", value: "v", previous: true, writer: "me" };
-      expect(await client.put(row.key, row.value, row)).to.have.property("previous", null);
-      const plan = { op: "get", keys: USERS, limit: 1 };
-      expect(get(plan.keys, plan).op).to.include({ limit: 1 });
-      const query = { ...USERS, limit: 1 };
-      expect((await client.getRange(query, query)).entries).to.have.length(1);
-      expect(await client.count(query)).to.equal(2);
-      expect((await client.getRange({ prefix: query.prefix }, query)).entries).to.have.length(1);
-      const span = { start: Buffer.from("user/"), end: Buffer.from("user0"), limit: 1 };
-      expect(await client.count({ start: span.start, end: span.end }, js(span))).to.equal(2);
-      const feed = { ...USERS, fromRevision: 1 };
-      await client.watch({ prefix: feed.prefix }, feed).started;
-      const [route] = (await client.catalog()).routes;
-      expect(await client.count(js(route))).to.equal(5);
-      await client
-        .txn()
-        .then(...["k", "row"].map(js(del)).map(js))
-        .commit();
-      expect(cluster.state.keys.size).to.equal(3);
-
-      class Deployment {
-        readonly endpoints = [cluster.leader.address];
-        readonly names = ["n1"];
-      }
-      await (await connect(new Deployment())).close();
-      expect((await client.get("z", await client.lock("l")))?.text()).to.equal("v");
-    });
+  it("accepts a record as the options of a JSON value", async () => {
+    const user = { id: "ann", city: "Oslo", ttlSeconds: undefined };
+    const users = client.json({ prefix: "users/" });
+    await users.put(user.id, user, user);
+    await client
+      .txn()
+      .then(users.operation(user.id, user, user))
+      .commit();
+    await client.stm((tx) => users.in(tx).put(user.id, user, user));
+    expect((await client.get("users/ann"))?.version).to.equal(3);
   });
 });

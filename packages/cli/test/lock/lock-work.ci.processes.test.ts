@@ -325,7 +325,7 @@ describe("raftkv lock and what its command starts", () => {
     const context = { env: process.env, cwd: nodes.dir, err: new PassThrough() };
     // The command ends with 0, so nothing else would tell that its work was cut short.
     const script = `trap "exit 0" TERM; echo $$ >${file}.new; mv ${file}.new ${file}; sleep 300 & wait`;
-    const options = { graceMs: PATIENCE_MS, marginPercent: 10, isCommandOnly: false };
+    const options = { graceMs: PATIENCE_MS, marginMs: 100, isCommandOnly: false };
     const held = runHolding(renewed as Lock, ["sh", "-c", script], standIn(context), options);
     // Blocks this process's event loop until the guard has stopped the script.
     const until = performance.now() + PATIENCE_MS;

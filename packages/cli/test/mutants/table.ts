@@ -19,6 +19,10 @@ export const MUTANTS: readonly Mutant[] = [
     "count === expectedKeys",
     "count <= expectedKeys",
   ]),
+  mutantsIn("lock/run-holding.ts", "lock/overlap")("C24", "the guard lets a job outlive its lock", [
+    "killAtMs: expiresAtMs - leadMs",
+    "killAtMs: expiresAtMs + graceMs",
+  ]),
   inService("embed/child.ts")("C14", "a node outlives its service", [
     'channel.once("close", () => resolve())',
     'channel.once("timeout", () => resolve())',

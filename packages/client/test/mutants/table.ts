@@ -389,6 +389,14 @@ export const MUTANTS: readonly Mutant[] = [
       "this.#uptimeLeadMs = Math.min(this.#uptimeLeadMs, (machine - before) * 1000)",
     ],
   ),
+  mutantsIn("base/lease-clock.ts", "suspend")("C33", "a suspend is longer than the wall clock's jump", [
+    "Math.min(gainMs, ",
+    "Math.max(gainMs, ",
+  ]),
+  mutantsIn("model/lease.ts", "recipes/told-losses")("C23", "withLock resolves although its key is gone", [
+    "deleted === 0",
+    "deleted === -1",
+  ]),
   mutantsIn("model/lease.ts", "suspend")("C33", "a lease gives up after a suspend without asking", [
     "this[RENEWALS].beginAsking()",
     "void sleptMs",

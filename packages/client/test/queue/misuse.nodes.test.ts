@@ -15,29 +15,34 @@ function expectMatching(warnings: readonly string[], patterns: readonly RegExp[]
 describe("a queue that is used in a way that cannot work", () => {
   const real = realCluster({ nodes: 1 });
 
-  it("warns once of add(job()), and of a generator as a handler", async () => {
-    const jobs = real.client.queue("jobs");
-    const warnings = await warningsOf(async () => {
-      await jobs.work(async () => {}).close();
-      await jobs.work(async function* () {}).close();
-      await jobs.add({ op: "plain" });
-      for (const data of [1, 2]) await jobs.add(jobs.job(data));
-    });
-    const own = warnings.filter((text) => text.startsWith("in the queue jobs"));
-    expectMatching(own, [/generator/, /result of job/]);
+  it("refuses add(job()), and keeps a job whose handler is or returns a generator", async () => {
+    const jobs = real.client.queue("generated");
+    async function* lazy(): AsyncGenerator<never, void> {}
+    expect(() => jobs.work(lazy)).to.throw("is a generator");
+    expect((await failure(jobs.add(jobs.job(1)))).message).to.include("result of job()");
+    await jobs.add({ op: "plain" }, { attempts: 1 });
+    const worker = jobs.work(() => lazy(), { onError: () => {} });
+    await until("the job is dead", async () => (await jobs.counts()).dead === 1);
+    await worker.close();
   });
 
-  it("warns once of each cron expression of another dialect", async () => {
+  it("refuses a cron expression that means other times in its own dialect", async () => {
     const jobs = real.client.queue("dialects");
-    const ofAws = ["0 12 * * ? *", "0 12 ? * 2 *"];
-    const ofQuartz = ["0 0 12 ? * 2-6"];
-    const unambiguous = ["0 0 12 * * ?", "0 0 12 ? * MON#2", "0 12 * * 1"];
-    const warnings = await warningsOf(async () => {
-      for (const cron of [...ofAws, ...ofQuartz, ...ofAws, ...ofQuartz, ...unambiguous])
-        await jobs.schedule("a", { cron });
-      await jobs.unschedule("a");
-    });
-    expectMatching(warnings, [/AWS/, /AWS/, /Quartz/]);
+    for (const cron of ["0 12 * * ? *", "0 12 ? * 2 *", "0 0 12 ? * 2-6"])
+      expect((await failure(jobs.schedule("a", { cron }))).message).to.match(/AWS|Quartz/);
+    for (const cron of ["0 0 12 * * ?", "0 0 12 ? * MON#2", "0 12 * * 1"]) await jobs.schedule("a", { cron });
+    await jobs.unschedule("a");
+  });
+
+  it("refuses data that JSON would not keep, but only drops and reports such a result", async () => {
+    const jobs = real.client.queue("lossy");
+    expect(await failure(jobs.add({ price: Number.NaN }))).to.include({ code: "INVALID_VALUE" });
+    await jobs.add(1, { id: "a", keepMs: 600_000 });
+    const errors: unknown[] = [];
+    const worker = jobs.work(() => ({ price: Number.NaN }), { onError: (error) => errors.push(error) });
+    await until("the job is done", async () => (await jobs.get("a"))?.state === "done");
+    await worker.close();
+    expect(errors.map(String).join()).to.match(/^[^,]*the result of the job a is not kept$/);
   });
 
   it("warns once of postpone() without return", async () => {
@@ -61,30 +66,24 @@ describe("a queue that is used in a way that cannot work", () => {
     expectMatching(warnings, [/postpone/]);
   });
 
-  it("only warns of mistakes in options that are newer than 0.3.0, which older programs may pass", async () => {
-    const jobs = real.client.queue("lenient");
-    const warnings = await warningsOf(async () => {
-      await jobs.add(1, { id: "a", priority: 5, keepms: 1 } as never);
-      await jobs.pause();
-      const worker = jobs.work(() => {}, { timeLimit: 1, timeLimitMs: 0, rate: 5 } as never);
-      await worker.close({ graceMs: -1, signal: AbortSignal.abort() } as never);
-      for (const given of ["SIGTERM", null]) await worker.close(given as never);
-    });
-    expectMatching(
-      warnings.filter((text) => text.startsWith("in the")),
-      [/without any rate limit/],
-    );
-    const ofOptions = warnings.filter((text) => !text.startsWith("in the"));
-    expectMatching(ofOptions, [
-      /"keepms":/,
-      /because priority /,
-      /"timeLimit":/,
-      /because timeLimitMs /,
-      /because rate\.max /,
-      /"signal":/,
-      /because graceMs /,
-    ]);
-    expect(await jobs.get("a")).to.include({ state: "waiting", priority: "normal" });
+  it("refuses a bad value or an unknown name, and lets close() be a listener", async () => {
+    const jobs = real.client.queue("strict");
+    for (const options of [{ priority: 5 }, { keepMs: -1 }, { keepms: 1 }, { delaySeconds: 9 }])
+      expect((await failure(jobs.add(1, options as never))).message).to.include(Object.keys(options)[0]);
+    const rates = [5, { max: 1, duration: 9 }, { max: 1, perMs: 9, groupKey: "a" }];
+    for (const options of [{ timeLimit: 1 }, { timeLimitMs: 0 }, ...rates.map((rate) => ({ rate }))])
+      expect(() => jobs.work(() => {}, options as never)).to.throw(Object.keys(options)[0]);
+    const worker = jobs.work(() => {});
+    for (const options of [{ graceMs: -1 }, { force: true }, 500, true])
+      expect(await failure(worker.close(options as never))).to.include({ code: "INVALID_ARGUMENT" });
+    for (const given of ["SIGTERM", null, { timeoutMs: 5 }]) await worker.close(given as never);
+    expect((await jobs.counts()).waiting).to.equal(0);
+  });
+
+  it("takes a job's data as its own options, but nothing else that happens to hold the data", async () => {
+    const [jobs, order] = [real.client.queue("records"), { id: "o7", city: "Oslo" }];
+    expect(await jobs.add(order, order)).to.deep.equal({ id: "o7", added: true });
+    expect((await failure(jobs.add("o8", { jobId: "o8" } as never))).message).to.include('"jobId"');
   });
 
   it("suggests the option that was meant: id for ID, and timeLimitMs for timeout", async () => {
@@ -94,20 +93,20 @@ describe("a queue that is used in a way that cannot work", () => {
     expect(message).to.include('"timeLimitMs" of work()');
   });
 
-  it("warns of limits that would be ignored, and refuses postpone() after the handler has returned", async () => {
+  it("warns that timeoutMs is no time limit, and refuses postpone() after the handler has returned", async () => {
     const jobs = real.client.queue("limits");
     await jobs.add(1);
     const handled: Job[] = [];
     const warnings = await warningsOf(async () => {
       const worker = jobs.work((job) => void handled.push(job), { timeoutMs: 500 } as never);
       await until("the job has run", () => handled.length > 0);
-      for (const given of [500, true]) await worker.close(given as never);
+      await worker.close();
       const both = { timeoutMs: 500, timeLimitMs: 500 };
       await jobs.work(() => {}, both).close();
     });
     expectMatching(
       warnings.filter((text) => text.startsWith("in the")),
-      [/ignores "timeoutMs"/, /close\(500\) waits/, /close\(true\) waits/],
+      [/ignores "timeoutMs"/],
     );
     expect(() => handled[0]?.postpone(1)).to.throw("an await may be missing");
   });
@@ -140,10 +139,11 @@ describe("a queue that is used in a way that cannot work", () => {
     }
   });
 
-  it("warns of work() on a closed client", async () => {
+  it("refuses work() on a closed client", async () => {
     const client = await connect({ endpoints: real.cluster.endpoints });
     await client.close();
-    const warnings = await warningsOf(() => client.queue("jobs").work(() => {}));
-    expect(warnings).to.deep.equal(["in the queue jobs, work() does nothing, because the client is closed"]);
+    expect(() => client.queue("jobs").work(() => {}))
+      .to.throw()
+      .with.property("code", "CLOSED");
   });
 });

@@ -77,7 +77,7 @@ describe("Queue", () => {
   it("refuses to purge with a filter, but takes the options of a request", async () => {
     const { queue } = setUp();
     const refusal = await failure(queue.purge("dead", { olderThanMs: 1 } as never));
-    expect(refusal.message).to.include("it removes all such jobs");
+    expect(refusal.message).to.include('no option "olderThanMs"');
     expect(await queue.purge("dead", { timeoutMs: 1_000 })).to.equal(0);
   });
 });

@@ -1,6 +1,7 @@
-import type { Client } from "@raftkv/client";
+import type { Client, Lock } from "@raftkv/client";
 import { codeOf, until } from "@raftkv/kit";
 import { pause } from "@raftkv/kit/sim";
+import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
 import { alone, warningsOf } from "../support/simulated.js";
 
@@ -9,7 +10,11 @@ const TTL = { ttlSeconds: 4 };
 describe("a release (C23)", () => {
   type Hold = (client: Client, work: (signal: AbortSignal) => unknown) => Promise<unknown>;
   const holds: Record<string, Hold> = {
-    withLock: (client, work) => client.withLock("l", ({ signal }) => work(signal), TTL),
+    lock: async (client, work) => {
+      const lock = await client.lock("l", TTL);
+      await work(lock.signal);
+      await lock.release();
+    },
     campaign: async (client, work) => {
       const election = client.election("l", TTL);
       await work((await election.campaign()).signal);
@@ -41,6 +46,43 @@ describe("a release (C23)", () => {
       await lock.release();
       expect(lock.signal.reason).to.include({ code: "LEASE_NOT_FOUND" });
       expect(warnings).to.have.length(1);
+    }));
+});
+
+describe("withLock (C23)", () => {
+  const block = (cluster: SimulatedCluster, ms: number): void => void (cluster.driver.nowMs += ms);
+  const LOSSES: Record<string, (client: Client, cluster: SimulatedCluster, lock: Lock) => unknown> = {
+    "has blocked beyond the TTL": (_, cluster) => block(cluster, 15_000),
+    "has lost its lease": async (client, _, { key }) =>
+      client.revokeLease((await client.get(key))?.lease ?? 0),
+    "has lost its key since the last renewal": (client, _, { key }) => client.delete(key),
+    "has outlasted the TTL of a closed client": (client) => client.close().then(() => pause(15_000)),
+  };
+  for (const [what, lose] of Object.entries(LOSSES))
+    it(`rejects with LOCK_LOST if its function ${what}`, () =>
+      alone(async (client, cluster) => {
+        expect(await codeOf(client.withLock("l", (lock) => lose(client, cluster, lock)))).to.equal(
+          "LOCK_LOST",
+        );
+      }));
+
+  it("rejects with its function's own error after a loss", () =>
+    alone(async (client, cluster) => {
+      const own = new Error("declined");
+      const work = (): never => {
+        block(cluster, 15_000);
+        throw own;
+      };
+      expect(await client.withLock("l", work).catch((error: unknown) => error)).to.equal(own);
+    }));
+
+  it("resolves if the lock has lasted, whoever releases it and whether or not that succeeds", () =>
+    alone(async (client, cluster) => {
+      expect(await client.withLock("a", () => (block(cluster, 2_000), 1))).to.equal(1);
+      expect(await client.withLock("b", (lock) => lock.release().then(() => 2))).to.equal(2);
+      const closing = await cluster.connect();
+      expect(await closing.withLock("c", () => closing.close().then(() => 3))).to.equal(3);
+      expect(await client.withLock("d", () => (cluster.cut("driver", "n1"), 4))).to.equal(4);
     }));
 });
 

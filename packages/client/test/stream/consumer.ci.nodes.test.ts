@@ -427,9 +427,14 @@ describe("Stream.consume (C12)", () => {
     expect(await drain(stream)).to.equal("");
   });
 
-  it("does not pass unknown options such as limit and order on to its read", async () => {
+  it("refuses the options of a read, and a handler whose body would not run", async () => {
     const stream = await filled(3);
-    const options = { limit: 1, order: "descending" } as StreamConsumeOptions;
-    await warningsOf(async () => expect(await drain(stream, options)).to.equal("0,1,2"));
+    await failure(drain(stream, { limit: 1 } as StreamConsumeOptions), "INVALID_ARGUMENT");
+    function* lazy(): Generator<never, void> {}
+    for (const handler of [lazy, () => lazy()])
+      await failure(stream.consume("lazy", handler, { follow: false }), "INVALID_ARGUMENT");
+    const seen: number[] = [];
+    await stream.consume("lazy", ({ seq }) => void seen.push(seq), { follow: false });
+    expect(seen).to.deep.equal([0, 1, 2]);
   });
 });

@@ -1,0 +1,102 @@
+// Two `raftkv lock` commands want one lock, and the first has a job that ignores SIGTERM. Both jobs append to one file,
+// whose order shows whether they ran side by side.
+import { once } from "node:events";
+import { existsSync, readFileSync } from "node:fs";
+import { connect, createServer } from "node:net";
+import type { AddressInfo, Socket } from "node:net";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Client } from "@raftkv/client";
+import { byTier, closeWithTest, until } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
+import { expect } from "chai";
+import { PATIENTLY } from "../support/captured.js";
+import { LockRun, isRunning } from "../support/lock-runs.js";
+import { RAFTKV } from "../support/process.js";
+
+interface Holder {
+  readonly run: LockRun;
+  readonly job: number;
+  readonly cut: () => void;
+}
+
+async function askToStop({ run }: Holder): Promise<void> {
+  run.child.kill("SIGTERM");
+  await run.printed(/ignoring/);
+}
+
+const stall = ({ run }: Holder): boolean => run.child.kill("SIGSTOP");
+const FAULTS: Record<string, (holder: Holder) => unknown> = {
+  "is cut off": ({ cut }) => cut(),
+  "is stalled": stall,
+  "is frozen along with its job": (holder) => process.kill(-holder.job, "SIGSTOP") && stall(holder),
+  "is cut off during its --grace": (holder) => askToStop(holder).then(holder.cut),
+  "is stalled during its --grace": (holder) => askToStop(holder).then(() => stall(holder)),
+};
+/** The long run makes 50 trials with the default TTL and margin. */
+const [TRIALS, OPTIONS] = byTier<[number, string[]]>([1, ["--ttl=3s", "--margin=50"]], [10, []]);
+
+describe("the job of raftkv lock, if it ignores SIGTERM (C24)", () => {
+  let nodes: LocalNodes;
+  let client: Client;
+  let count = 0;
+
+  before(async () => {
+    // Nobody listens at the advertised address, so a holder has no way around its link.
+    nodes = await startCluster({ nodes: 1, settings: { advertiseClient: "127.0.0.1:1" } });
+    client = await nodes.connect();
+  });
+
+  function lock(endpoint: string, options: readonly string[], script: string): LockRun {
+    const command = [process.execPath, ...RAFTKV, "lock", ...options, PATIENTLY, "--", "sh", "-c", script];
+    const run = new LockRun(command, { below: nodes.dir, endpoint }, {});
+    closeWithTest(run);
+    return run;
+  }
+
+  async function hold(name: string, options: readonly string[]): Promise<Holder> {
+    const link = { isCut: false, sockets: [] as Socket[] };
+    const server = createServer((near) => {
+      const far = connect(Number(nodes.endpoint("n1").split(":")[1]), "127.0.0.1");
+      link.sockets.push(near, far);
+      near.on("data", (data) => link.isCut || far.write(data)).on("error", () => {});
+      far.on("data", (data) => link.isCut || near.write(data)).on("error", () => {});
+    });
+    closeWithTest({ close: () => (server.close(), link.sockets.forEach((socket) => socket.destroy())) });
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    const script = `trap "echo ignoring" TERM; echo job=$$; while :; do echo first >>../${name}; sleep 0.05; done`;
+    const run = lock(`127.0.0.1:${(server.address() as AddressInfo).port}`, [name, ...options], script);
+    return { run, job: await run.pid("job"), cut: () => void (link.isCut = true) };
+  }
+
+  async function trial(fault: (holder: Holder) => unknown, delayMs: number): Promise<void> {
+    const name = `job${(count += 1)}`;
+    const first = await hold(name, [...OPTIONS, "--grace=1h"]);
+    const second = lock(nodes.endpoint("n1"), [name], `echo second >>../${name}; echo begun; sleep 0.5`);
+    await until("the second waits", async () => (await client.count({ prefix: `${name}/` })) === 2);
+    await sleep(delayMs);
+    await fault(first);
+    await second.printed(/begun/);
+    if (isRunning(first.job)) process.kill(-first.job, "SIGCONT");
+    first.run.child.kill("SIGCONT");
+    expect(await second.ended()).to.equal(0);
+    expect(readFileSync(join(nodes.dir, name), "utf8"), first.run.output).to.match(/first\nsecond\n$/);
+    expect(await first.run.ended(), first.run.output).to.equal(5);
+    expect(first.run.output).to.include("ignoring");
+  }
+
+  for (const [what, fault] of Object.entries(FAULTS))
+    it(`is dead before the next job begins if its holder ${what}`, async () => {
+      // The faults come at different points between two renewals.
+      await Promise.all(Array.from({ length: TRIALS }, (_, at) => trial(fault, at * 333)));
+    });
+
+  it("keeps its whole --grace in an ordinary stop, although that is longer than the TTL", async () => {
+    const script = "trap 'sleep 4; touch done; exit 0' TERM; echo ready; sleep 300 & wait";
+    const run = lock(nodes.endpoint("n1"), ["ordinary", "--ttl=3s", "--grace=1h"], script);
+    await run.printed(/ready/);
+    run.child.kill("SIGTERM");
+    expect([await run.ended(), existsSync(join(run.dir, "done"))]).to.deep.equal([0, true]);
+  });
+});
