@@ -18,15 +18,16 @@ describe("error codes", () => {
     expect(errorCodeOfWire(0)).to.equal(null);
   });
 
-  it("OUTCOME_UNKNOWN alone leaves the outcome open, and is not retryable (C1)", () => {
-    expect(codes.filter((code) => !ERRORS[code].outcomeKnown)).to.deep.equal(["OUTCOME_UNKNOWN"]);
+  it("only OUTCOME_UNKNOWN and LOCK_LOST leave the outcome open, and they are not retryable (C1)", () => {
+    expect(codes.filter((code) => !ERRORS[code].outcomeKnown)).to.deep.equal(["OUTCOME_UNKNOWN", "LOCK_LOST"]);
+    expect(ERRORS.LOCK_LOST).to.include({ retryable: false, exitCode: 5 });
     expect(ERRORS.OUTCOME_UNKNOWN).to.include({ retryable: false, exitCode: 4 });
   });
 
   it("the exit code is 3 for a retryable error, 4 for an unknown outcome, and otherwise 2 or 5", () => {
     for (const code of codes) {
-      const { retryable, outcomeKnown, exitCode } = ERRORS[code];
-      if (!outcomeKnown) expect(exitCode, code).to.equal(4);
+      const { retryable, exitCode } = ERRORS[code];
+      if (code === "OUTCOME_UNKNOWN") expect(exitCode, code).to.equal(4);
       else if (retryable) expect(exitCode, code).to.equal(3);
       else expect([2, 5], code).to.include(exitCode);
     }

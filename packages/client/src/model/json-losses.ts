@@ -80,7 +80,7 @@ function described(field: string | number, kind: string): string {
 export function hasInexactNumber(json: string): boolean {
   if (!LONG_NUMBER.test(json)) return false;
   return (json.match(STRING_OR_NUMBER) ?? []).some((token) => {
-    if (token.startsWith('"')) return false;
+    if (token.startsWith('"') || token === String(Number(token))) return false;
     const [number, digits] = [Number(token), digitsOf(token)];
     // C and its relatives write a double with 17 digits, such as 0.10000000000000001 for 0.1.
     const isDouble = token.includes(".") && digits === digitsOf(number.toPrecision(17));
