@@ -19,7 +19,10 @@ describe("error codes", () => {
   });
 
   it("only OUTCOME_UNKNOWN and LOCK_LOST leave the outcome open, and they are not retryable (C1)", () => {
-    expect(codes.filter((code) => !ERRORS[code].outcomeKnown)).to.deep.equal(["OUTCOME_UNKNOWN", "LOCK_LOST"]);
+    expect(codes.filter((code) => !ERRORS[code].outcomeKnown)).to.deep.equal([
+      "OUTCOME_UNKNOWN",
+      "LOCK_LOST",
+    ]);
     expect(ERRORS.LOCK_LOST).to.include({ retryable: false, exitCode: 5 });
     expect(ERRORS.OUTCOME_UNKNOWN).to.include({ retryable: false, exitCode: 4 });
   });
