@@ -46,6 +46,8 @@ describe("the check of option names", () => {
       commit: [() => client.txn().then(del("z")).commit(odd)],
       stm: [() => client.stm(() => {}, odd)],
       "tx.put": [() => client.stm((tx) => tx.put("k", "v", odd))],
+      "tx.get": [() => client.stm((tx) => Reflect.apply(tx.get.bind(tx), tx, ["k", odd]) as unknown)],
+      "tx.delete": [() => client.stm((tx) => Reflect.apply(tx.delete.bind(tx), tx, ["z", odd]) as unknown)],
       appender: [() => client.appender(odd)],
       append: [() => client.appender().append([del("z")], () => {}, odd)],
       flush: [() => client.appender().flush(odd)],

@@ -122,7 +122,7 @@ export function refuseUnknownFields(owner: string, given: object, names: readonl
 
 export function adviceOn(field: string, names: readonly string[]): string {
   const nearest = nearestName(field, names);
-  return nearest === null ? `it has ${names.join(", ")}` : `did you mean "${nearest}"?`;
+  return nearest === null ? `it has ${names.join(", ") || "none"}` : `did you mean "${nearest}"?`;
 }
 
 function hasNoEffect(name: string, value: unknown, subject: unknown): boolean {

@@ -88,7 +88,11 @@ export class Queue<Input = unknown, Output = Input> {
   async add(
     data: Input,
     options: JobOptions & RequestOptions = NO_OPTIONS,
+    ...surplus: []
   ): Promise<{ readonly id: string; readonly added: boolean }> {
+    // BullMQ and pg-boss take a name first, so the data would pass for the options.
+    if ((surplus as unknown[])[0] !== undefined)
+      throw invalid("add() takes two arguments: the data and the options");
     ADD_OPTIONS.check("add", options, options === data ? data : undefined);
     if (isJobOperation(data)) throw invalid("add() got the result of job(): pass the data itself");
     const job = this.#newJob(data, options);

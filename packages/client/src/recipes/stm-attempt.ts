@@ -24,6 +24,8 @@ const PUT_FIELDS = new OptionNames<StmPutFields>(
   { lease: true, ttlSeconds: true, keepTtl: true },
   { ignores: ["previous"] },
 );
+/** These calls take no options, but plain JavaScript may pass those of the client's call of the same name. */
+const NO_FIELDS = new OptionNames<object>({}, { mayBeCallback: true });
 
 /** The transaction through which the body of `client.stm` reads and writes. */
 export interface Stm {
@@ -148,7 +150,8 @@ export class Attempt implements Stm {
     return [...this.#writes.keys()].filter((name) => this.#reads.has(name)).map((name) => prefix + name);
   }
 
-  async get<K extends Bytes>(key: K): Promise<KeyValue<KindOf<K>> | null> {
+  async get<K extends Bytes>(key: K, surplus = NO_OPTIONS): Promise<KeyValue<KindOf<K>> | null> {
+    NO_FIELDS.check("tx.get", surplus, key);
     const name = this.#nameOf(key);
     const pendingWrite = this.#writes.get(name);
     let kv: KeyValue | null = null;
@@ -174,7 +177,8 @@ export class Attempt implements Stm {
     this.#write(name, increment(keyOf(name), by, ...surplus));
   }
 
-  delete(key: Bytes): void {
+  delete(key: Bytes, surplus = NO_OPTIONS): void {
+    NO_FIELDS.check("tx.delete", surplus, key);
     const name = this.#nameOf(key);
     this.#write(name, del(keyOf(name)));
   }
@@ -192,7 +196,8 @@ export class Attempt implements Stm {
     this.#appends.push(append(stream, records, conditions));
   }
 
-  enqueue(job: JobOperation): void {
+  enqueue(job: JobOperation, surplus = NO_OPTIONS): void {
+    NO_FIELDS.check("tx.enqueue", surplus);
     const { id, op } = Object(job) as Partial<JobOperation>;
     // A job operation is a nested transaction whose first compare tests the key that makes the job unique.
     const key = typeof id === "string" && op?.kind === "txn" ? op.compares[0]?.range.start : undefined;

@@ -70,6 +70,8 @@ describe("a queue that is used in a way that cannot work", () => {
     const jobs = real.client.queue("strict");
     for (const options of [{ priority: 5 }, { keepMs: -1 }, { keepms: 1 }, { delaySeconds: 9 }])
       expect((await failure(jobs.add(1, options as never))).message).to.include(Object.keys(options)[0]);
+    const named = ["mail", { id: "7" }, { delay: 9 }] as unknown as [string];
+    expect((await failure(jobs.add(...named))).message).to.include("two arguments");
     const rates = [5, { max: 1, duration: 9 }, { max: 1, perMs: 9, groupKey: "a" }];
     for (const options of [{ timeLimit: 1 }, { timeLimitMs: 0 }, ...rates.map((rate) => ({ rate }))])
       expect(() => jobs.work(() => {}, options as never)).to.throw(Object.keys(options)[0]);
