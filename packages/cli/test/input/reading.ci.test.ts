@@ -238,6 +238,11 @@ describe("the reading of a command line", () => {
       await parseWords(line.split(" "), { out: err, err, input: err, env, cwd: "/", commandName: null });
       return String(err.read() ?? "");
     };
+    const refusal = (env: Record<string, string>): Promise<string> =>
+      warnings("health", env).then(
+        () => "it is accepted",
+        ({ message }: Error) => message,
+      );
     expect(await warnings("health --endpoints a:1 --endpoints=b:2")).to.contain('"a:1" is ignored');
     expect(await warnings("health --endpoints u:secret@a:1 --endpoints b:2")).not.to.contain("secret");
     expect(await warnings("kv put k v --ttl 1s --ttl 2s")).to.contain("only the last --ttl counts");
@@ -249,8 +254,14 @@ describe("the reading of a command line", () => {
       "RAFKV_ENDPOINTS",
       "RAFTKV_URL",
     ])
-      expect(await warnings("health", { [name]: "a:1" }), name).to.contain("mean RAFTKV_ENDPOINTS?");
-    expect(await warnings("health", { RAFTKV_CLUSTERID: "1" })).to.contain("mean RAFTKV_CLUSTER_ID?");
+      expect(await refusal({ [name]: "a:1" }), name).to.contain("mean RAFTKV_ENDPOINTS?");
+    expect(await refusal({ RAFTKV_CLUSTERID: "1" })).to.contain("mean RAFTKV_CLUSTER_ID?");
+    for (const env of [
+      { RAFT_HOST: "a:1" },
+      { RAFTKV_URL: "a:1", RAFTKV_CLIENT_DIR: "/c" },
+      { RAFTKV_USR: "u" },
+    ])
+      expect(await warnings("health", env)).to.match(/^warning: .* has no effect/);
     expect([
       await warnings("health --timeout 1s --timeout 1s"),
       await warnings("health --endpoints a:1", { RAFTKV_ENDPOINTS: "", RAFTKV_ENDPOINT: "b:2" }),
