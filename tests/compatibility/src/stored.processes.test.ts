@@ -109,7 +109,7 @@ async function expectConsumerGoesOn(client: Client, { next, end }: Unconsumed): 
 async function restoreAndStart(folder: string) {
   const [listenClient = "", listenPeer = ""] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
   const dataDir = join(folder, "restored");
-  const restore = ["snapshot", "restore", join(folder, "saved.snap"), "--control"];
+  const restore = ["snapshot", "restore", join(folder, "saved.snap"), "--control", "--bump-revision", "0"];
   const member = ["--name", "r1", "--data-dir", dataDir, "--initial-cluster", `r1=${listenPeer}`];
   const answer = await TODAY.command([...restore, ...member]);
   expect(answer.exitCode, answer.stderr).to.equal(0);

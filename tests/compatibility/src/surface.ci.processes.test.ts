@@ -24,7 +24,7 @@ describe("today's build still has what a program written against a release uses"
     it(what, async () => {
       expect(recordedFacts(RELEASES, file).size, `facts in ${file}`).to.be.greaterThan(100);
       const today = await read(TODAY);
-      for (const [subject, words] of REMOVED[file] ?? []) today.add(subject, words.split(" "));
+      for (const [subject = "", words = ""] of REMOVED[file] ?? []) today.add(subject, words.split(" "));
       const missing = RELEASES.flatMap((release) =>
         recordedFacts([release], file)
           .missingIn(today)

@@ -62,7 +62,9 @@ describe("the commands on a cluster that speaks TLS", () => {
     "snapshot save a.snap",
   ]) {
     it(`raftkv ${line} takes the TLS files from environment variables`, async () => {
-      expect(await run(line.split(" "), VARIABLES)).to.include({ code: 0, err: "" });
+      const { code, err } = await run(line.split(" "), VARIABLES);
+      expect(code, err).to.equal(0);
+      expect(err).to.match(line === "status" || line === "health" ? /^authentication is off.*\n$/ : /^$/);
     });
   }
 

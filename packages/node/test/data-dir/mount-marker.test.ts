@@ -20,11 +20,11 @@ describe("demandMounted (R25)", () => {
     expect(() => demandMounted(directory.path, { fstab, mountinfo: "" })).not.to.throw();
   });
 
-  it("accepts a directory that holds data, even if its disk is not mounted", () => {
+  it("refuses a directory that holds data, if fstab lists a disk for it that is not mounted", () => {
     writeFileSync(join(directory.path, "node.json"), "");
     const fstab = `/dev/sdb1 ${directory.path} ext4 defaults 0 2`;
     const mountinfo = "1 0 8:1 / / rw - ext4 /dev/sda1 rw";
-    expect(() => demandMounted(directory.path, { fstab, mountinfo })).not.to.throw();
+    expect(() => demandMounted(directory.path, { fstab, mountinfo })).to.throw(/old copy.*remove that line/);
   });
 });
 

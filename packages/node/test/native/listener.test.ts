@@ -3,6 +3,8 @@ import { standIn, until } from "@raftkv/kit";
 import { CLIENT_PATH, DEFAULT_LIMITS, PEER_PATH, RELAY_HEADER, encodeHello } from "@raftkv/protocol";
 import { expect } from "chai";
 import { Scheduler } from "../../dist/pace/scheduling/scheduler.js";
+import type { Socket } from "node:net";
+import { originOfSocket } from "../../dist/auth/login.js";
 import { NativeListener } from "../../dist/native/listener.js";
 import { FakeSocket } from "./fake-socket.js";
 
@@ -49,7 +51,12 @@ function setUp({ leads = true, wantsCertificates = false } = {}) {
     limits: DEFAULT_LIMITS,
     members: [],
   });
-  const dispatcher = { limits: DEFAULT_LIMITS, identity, disconnected: ignore };
+  const dispatcher = {
+    limits: DEFAULT_LIMITS,
+    identity,
+    disconnected: ignore,
+    authority: { originOf: (socket: Socket) => originOfSocket(socket, []) },
+  };
   const listener = new NativeListener(
     standIn({
       address,

@@ -99,6 +99,7 @@ describe("the checks of a peer's identity (R25)", () => {
       callers: { forbidFounding: false },
       hold: { reason: null },
       wantedClusterId: null,
+      identity: () => peer({}),
       wasRemoved: (id: string) => id === "removed",
       ...more,
     }) as Formation;

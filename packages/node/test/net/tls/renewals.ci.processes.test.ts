@@ -74,10 +74,6 @@ const SOUND: Shapes = {
     const [own, ...issuers] = (await below(root, [{}, {}])).chain;
     return { chain: [own, root, ...issuers.reverse()] };
   },
-  async "a trusted intermediate without its root"() {
-    const { chain } = await below(await authority("new root"), [{}]);
-    return { chain, trusted: chain.slice(1) };
-  },
   async "a self-signed certificate in the CA file"() {
     const own = await issueWith({ name: "new" });
     return { chain: [own], trusted: [own] };
@@ -107,6 +103,10 @@ const UNSOUND: Shapes = {
   "a missing intermediate": async (root) => ({ chain: [(await below(root, [{}])).chain[0]] }),
   "an unknown CA": async () => below(await authority("new root"), []),
   "an unknown CA with the old one's name": async () => below(await authority("root"), []),
+  async "a trusted intermediate without its root, beside the old root"() {
+    const { chain } = await below(await authority("new root"), [{}]);
+    return { chain, trusted: chain.slice(1) };
+  },
   async "another intermediate than the trusted one"() {
     const root = await authority("new root");
     return { ...(await below(root, [{}])), trusted: [await authority("other", { by: root })] };
