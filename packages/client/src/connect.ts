@@ -17,7 +17,7 @@ import { unavailable } from "./requests/outcome.js";
  * check the password, the first request fails with LOGIN_FAILED instead.
  */
 export function connect(options: GivenConnectOptions): Promise<Client> {
-  return connectOnly(options, () => null, true);
+  return connectOnly(options, () => null, { waitsForPassword: true });
 }
 
 /**
@@ -27,9 +27,9 @@ export function connect(options: GivenConnectOptions): Promise<Client> {
 export async function connectOnly(
   options: GivenConnectOptions,
   whyForeign: Settings["whyForeign"],
-  waitsForPassword = false,
+  { isMember = false, waitsForPassword = false } = {},
 ): Promise<Client> {
-  const settings = { ...toSettings(options), whyForeign };
+  const settings = { ...toSettings(options), whyForeign, isMember };
   if (!waitsForPassword) settings.credentials &&= { ...settings.credentials, mayChange: false };
   const { signal } = options;
   signal?.throwIfAborted();

@@ -239,6 +239,7 @@ export function assemble(
       parts.isEmbedded === true
         ? formation.members.flatMap(({ peer }) => parseHostPort(peer)?.host ?? [])
         : [],
+    isOpening: () => condition.isOpening,
     users: () => (condition.isOpening ? null : (serving()?.data?.replica.users ?? null)),
     serving: servingNow,
     whyNot,

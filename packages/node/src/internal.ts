@@ -11,7 +11,7 @@ export { openLocation } from "./backup/location/open-location.js";
 export { RetryingLocation } from "./backup/location/retrying.js";
 export { isCopyFor } from "./backup/promise/record.js";
 export { requireEmptyDataDir } from "./offline/restore.js";
-export { catalogOf, choose, revisionAfter } from "./backup/replay/catalog.js";
+export { catalogOf, choose, highestRevision } from "./backup/replay/catalog.js";
 export type { ClusterBackup, Point } from "./backup/replay/catalog.js";
 export { changesIn } from "./backup/replay/changes.js";
 export { fetchSnapshot } from "./backup/replay/fetch.js";

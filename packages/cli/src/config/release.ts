@@ -104,7 +104,7 @@ export class Release {
       );
     if (yes || kept.length > 0 || changes.some(({ previous, value }) => previous !== null && value !== null))
       return;
-    const message = `the release would keep no setting, and delete ${what}: check --into, or add --yes`;
+    const message = `the release would keep no setting, and delete ${what}: check --into, or give --max-deletes ${deleted.length} --yes`;
     throw usageError(message, "NOT_CONFIRMED");
   }
 

@@ -67,8 +67,10 @@ class Embedded implements EmbeddedNode {
     this.#requireOpen();
     const { endpoints, tls } = this.#plan;
     const tlsOption = tls === null ? {} : { tls: () => readTls(tls) };
-    const client = await connectOnly({ ...tlsOption, ...options, endpoints }, (welcome) =>
-      whyForeign(this.#plan, this.#isUp, welcome),
+    const client = await connectOnly(
+      { ...tlsOption, ...options, endpoints },
+      (welcome) => whyForeign(this.#plan, this.#isUp, welcome),
+      { isMember: options.tls === undefined },
     );
     const close = client.close.bind(client);
     // A service that opens and closes many clients must not accumulate them here.

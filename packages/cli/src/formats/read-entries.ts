@@ -43,18 +43,20 @@ interface Reading {
   readonly doubtsOf?: (pair: Pair) => string[];
   /** Whether a warning refuses the file. */
   readonly isStrict?: boolean;
+  readonly onWarning?: () => void;
 }
 
 /** Reads and checks a whole file, and prints its warnings. @throws {CliError} BAD_INPUT, TOO_LARGE, NOT_CONFIRMED. */
 export async function readEntries(
   { err }: Output,
   input: NamedInput,
-  { document, doubtsOf, format, into, isStrict = false }: Reading,
+  { document, doubtsOf, format, into, isStrict = false, onWarning }: Reading,
 ): Promise<ExportEntry[]> {
   const { chunks, kind, name } = input;
   let warnings = 0;
   let refusal = "";
   const warn = (text: string): void => {
+    onWarning?.();
     if (isStrict && refusal === "") refusal = text;
     else if ((warnings += 1) <= WARNINGS_MAX) err.write(`warning: ${text}\n`);
   };

@@ -227,8 +227,8 @@ export function reachedText({ clusterId, isTimeExact, revision, timeMs }: Fetche
 }
 
 export interface FromBackup extends Fetched {
-  /** The first revision above all those in the location (B9). */
-  readonly nextRevision: number;
+  /** The highest revision in the location (B9). */
+  readonly highestRevision: number;
 }
 
 /** Runs `body` with the path of a plain snapshot: the named file, or one that is fetched from the named location. */
@@ -266,7 +266,7 @@ async function fetchInto(path: string, opened: OpenBackup, argv: BackupArguments
     const snapshot = await node.fetchSnapshot(opened, work, (piece) => file.writeFile(piece));
     if (isGuess && node.isCopyFor(snapshot.record, argv.own?.peer ?? ""))
       refuseOrWarnOfCopy(opened, argv, null);
-    return { ...snapshot, nextRevision: node.revisionAfter(clusters) };
+    return { ...snapshot, highestRevision: node.highestRevision(clusters, snapshot.revision) };
   } finally {
     await file.close();
   }

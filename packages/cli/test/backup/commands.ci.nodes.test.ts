@@ -92,9 +92,9 @@ describe("the commands on a continuous backup", () => {
   });
 
   it("`backup fetch` writes an ordinary snapshot, whose export equals the cluster's", async () => {
-    const { backup, cluster, place, revisions } = await setUp();
+    const { backup, cluster, place } = await setUp();
     const fetched = await backup("fetch", "shop.snap");
-    expect(fetched.out).to.contain(`--bump-revision ${RESTORED_REVISION - revisions.last} --mark-compacted`);
+    expect(fetched.out).to.contain("--bump-revision 1 --mark-compacted");
     const inspected = linesOf((await place.run("snapshot", "inspect", "shop.snap", "--json")).out);
     expect(inspected[0]).to.include({ hash: (await cluster.status("n1", true)).hash });
     const live = await place.run("export", "--endpoints", cluster.endpoint("n1"));
@@ -140,7 +140,7 @@ describe("the commands on a continuous backup", () => {
       const restored = await next.connect();
       expect((await restored.get("orders/2"))?.text()).to.equal("secret-cake");
       const { revision } = await restored.put("after", "v");
-      expect(revision).to.be.above(highest + 1e10);
+      expect(revision).to.be.above(highest);
       highest = await shipped(next);
       await next.close();
     }

@@ -103,9 +103,45 @@ describe("a restore from a file (S8)", () => {
       }
       expect((await client.get("route"))?.text()).to.equal("red");
     });
-    expect((await offline("snapshot restore saved.snap --bump-revision 0")).out).to.include(
-      "restart all watchers",
+    expect((await offline("snapshot restore saved.snap --bump-revision 0")).err).to.include(
+      "are given out again",
     );
+  });
+});
+
+describe("a restore from a location (B9)", () => {
+  it("is the same on every member while the location grows, and leaves the later revisions to the old cluster", async () => {
+    const { offline, place, serve, spare } = await setUp();
+    const putBackedUp = (value: string) =>
+      serve(async (client, node) => {
+        await backedUp(node);
+        const { revision } = await client.put("route", value);
+        await backedUp(node);
+        return revision;
+      });
+    const restoreMember = async (name: string, revision: number): Promise<unknown> => {
+      const member = ["--name", name, "--data-dir", name, "--initial-cluster", `a=${spare},b=127.0.0.1:1`];
+      const { err, out } = await place.run(
+        "snapshot",
+        "restore",
+        place.location,
+        "--revision",
+        `${revision}`,
+        ...member,
+        "--json",
+      );
+      expect(out, err).not.to.equal("");
+      return (JSON.parse(out) as { source: string }).source;
+    };
+    const red = await putBackedUp("red");
+    const source = await restoreMember("a", red);
+    const blue = await putBackedUp("blue");
+    expect(await restoreMember("b", red)).to.equal(source);
+
+    expect(await offline(`backup restore ${place.location} --revision ${red}`)).to.include({ code: 0 });
+    expect(await putBackedUp("green")).to.be.above(blue);
+    const { out } = await place.run("export", "--snapshot", place.location, "--revision", `${blue}`, "route");
+    expect(out).to.contain("blue");
   });
 });
 

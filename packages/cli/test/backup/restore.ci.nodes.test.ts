@@ -87,7 +87,7 @@ describe("the backup of a cluster from `raftkv setup`", () => {
 
     // The copy backs up to the same location, which then holds two clusters.
     await setup("staging", "--backup-key-file", place.keyFile);
-    expect(await restore("staging")).to.match(/^0: [^]*Fencing tokens go on above/);
+    expect(await restore("staging")).to.match(/^0: [^]*above all earlier fencing tokens/);
     await (await start("staging")).close();
     expect(await restore("shop")).to.match(/^2: .*this node belonged to.*BACKUP_AMBIGUOUS/);
     for (const lost of ["data", "state"]) rmSync(join(config("shop"), "..", lost), { recursive: true });

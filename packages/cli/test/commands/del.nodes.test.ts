@@ -40,6 +40,22 @@ describe("a deletion", () => {
       expect([(await run(`${line} --yes`, input)).code, (await run("kv get b")).code]).to.deep.equal([0, 1]);
     });
 
+  it("of all keys below a lone slash needs --yes", async () => {
+    await run("kv put /b kept");
+    expect((await run("kv del / --prefix")).err).to.match(/only "\/".*\(NOT_CONFIRMED\)/);
+    expect((await run("kv get /b")).code).to.equal(0);
+    expect([(await run("kv del / --prefix --yes")).code, (await run("kv get /b")).code]).to.deep.equal([
+      0, 1,
+    ]);
+  });
+
+  it("of all keys is allowed to a role only with --yes", async () => {
+    await run("role add all");
+    expect((await run("role allow all readwrite  --prefix")).err).to.contain("NOT_CONFIRMED");
+    expect(String((await run("role list")).out)).not.to.contain("readwrite");
+    expect((await run("role allow all readwrite  --prefix --yes")).code).to.equal(0);
+  });
+
   it("of all keys by a revert is previewed without --yes, with a command that has it", async () => {
     await run("kv put b kept");
     const { code, err } = await run("kv revert  --prefix --from-revision 1 --dry-run");

@@ -79,6 +79,8 @@ describe("raftkv config apply and show", () => {
       expect(err).to.match(/3 settings .*--yes \(NOT_CONFIRMED\)/);
     }
     expect(await prune("apps/first")).to.include({ code: 0, err: "" });
+    const typed = await run("config apply - --format json --prune --into apps/ --yes", '{"port":"8080"}');
+    expect(typed.err).to.match(/would keep no setting.*\(NOT_CONFIRMED\)/);
     expect(await prune("apps/ --yes")).to.include({ code: 0, err: "" });
     expect(await must("config show apps/")).to.equal("K0=1\n");
   });

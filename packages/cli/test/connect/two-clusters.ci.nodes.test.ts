@@ -74,7 +74,8 @@ describe("commands and two clusters (R25)", () => {
     expect(await who(` --cluster-id ${one.id}`, two.id)).to.equal("one");
     for (const saved of [two.id, `"${two.id}"`, ` ${two.id}\r`, two.id.toUpperCase()])
       expect(await who("", saved), saved).to.equal("two");
-    expect(await who("", ""))
+    expect(await who("", "")).to.include("RAFTKV_CLUSTER_ID is empty");
+    expect((await run("kv get who", both())).err)
       .to.include("--cluster-id")
       .and.to.include("MIXED_CLUSTERS");
     const empty = await raftkv(["kv", "get", "who", "--endpoints", one.endpoint, "--cluster-id", ""]);

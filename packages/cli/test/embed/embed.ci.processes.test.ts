@@ -6,7 +6,7 @@ import { fileURLToPath, pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 import { expect } from "chai";
 import { rolldown } from "rolldown";
-import { connect } from "@raftkv/client";
+import { connectOnly } from "@raftkv/client/internal";
 import type { Client } from "@raftkv/client";
 import { PATIENCE_MS, closeWithTest, httpGet, until } from "@raftkv/kit";
 import { issueWith, keyPemOf, x509 } from "@raftkv/kit/harness/certificates";
@@ -222,8 +222,9 @@ describe("embedNode (C14)", () => {
     expect(await ofA.auth.status()).to.include({ enabled: true });
 
     const endpoints = Object.values(all[0].members).map(({ client }) => client);
-    const outcomeOf = async (wanted: Wanted): Promise<string> => {
-      const client = closeWithTest(await connect({ endpoints, tls: await certify(wanted), ...PATIENTLY }));
+    const outcomeOf = async (wanted: Wanted, isMember = true): Promise<string> => {
+      const options = { endpoints, tls: await certify(wanted), ...PATIENTLY };
+      const client = closeWithTest(await connectOnly(options, () => null, { isMember }));
       return client.put("key", "value").then(
         () => "stored",
         ({ code }: { code: string }) => code,
@@ -236,6 +237,7 @@ describe("embedNode (C14)", () => {
       [{ name: "another server", hosts: [{ type: "ip", value: "127.0.0.2" }] }, "UNAUTHENTICATED"],
     ] satisfies [Wanted, string][])
       expect(await outcomeOf(wanted), wanted.name).to.equal(outcome);
+    expect(await outcomeOf({ name: "a program on a member's host" }, false)).to.equal("UNAUTHENTICATED");
 
     await ofA.auth.addUser("service-b", null);
     expect((await failureOf(ofB.put("key", "value"))).code).to.equal("PERMISSION_DENIED");

@@ -123,9 +123,9 @@ describe("snapshot restore --config", () => {
   });
 
   it("warns about fencing tokens with --bump-revision 0", async () => {
-    expect((await restore("--bump-revision", "0")).out.toString()).to.contain("Fencing tokens above");
-    expect((await restore("--bump-revision", "0", "--json")).err).to.contain("Fencing tokens above");
-    expect((await restore()).out.toString()).to.not.contain("Fencing");
+    for (const more of [[], ["--json"]])
+      expect((await restore("--bump-revision", "0", ...more)).err).to.contain("fencing tokens above");
+    expect((await restore()).err).to.not.contain("fencing");
   });
 
   it("replaces cluster-id with join in the settings, and refuses a start with the old id @long", async () => {

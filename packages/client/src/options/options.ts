@@ -124,6 +124,8 @@ export interface Settings {
   readonly clusterId: string | null;
   /** Returns why a node must not be used for now, or null. It is not called for a node with the client's cluster id. */
   readonly whyForeign: (welcome: Welcome) => string | null;
+  /** Whether the client's certificate is that of an embedded member (A13). */
+  readonly isMember: boolean;
   readonly onMixedClusters: (reason: RaftKvError) => void;
   readonly clientName: string;
   readonly connectTimeoutMs: number;
@@ -154,6 +156,7 @@ export function toSettings(options: GivenConnectOptions): Settings {
     timeoutMs: toMilliseconds("timeoutMs", options.timeoutMs, 5_000),
     clusterId: clusterId === null ? null : toText("clusterId", clusterId),
     whyForeign: () => null,
+    isMember: false,
     onMixedClusters: toCallback("onMixedClusters", options.onMixedClusters) ?? warn,
     clientName: toText("clientName", clientName),
     connectTimeoutMs: toMilliseconds("connectTimeoutMs", options.connectTimeoutMs, 2_000),

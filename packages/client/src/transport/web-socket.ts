@@ -4,6 +4,7 @@ import { connect } from "node:net";
 import type { LookupFunction } from "node:net";
 import { connect as connectSecurely } from "node:tls";
 import { CLIENT_PATH, RELAY_HEADER } from "@raftkv/protocol";
+import { AS_MEMBER_HEADER } from "@raftkv/protocol/internal";
 import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
 import * as ws from "ws";
 import { splitAddress } from "../options/endpoint-list.js";
@@ -56,7 +57,10 @@ export function openSocket(
   return new WebSocket(`${secureDial === null ? "ws" : "wss"}://${host}${CLIENT_PATH}`, {
     ...dial,
     ...(host === address ? {} : { createConnection }),
-    headers: isRelayed ? { [RELAY_HEADER]: "leader" } : {},
+    headers: {
+      ...(isRelayed && { [RELAY_HEADER]: "leader" }),
+      ...(settings.isMember && { [AS_MEMBER_HEADER]: "true" }),
+    },
     perMessageDeflate: false,
     autoPong: false,
     maxPayload: settings.maxFrameBytes,

@@ -38,6 +38,7 @@ export interface AuthorityOptions {
   readonly memberHosts: () => readonly string[];
   /** Returns the users as applied here, even while not serving. Returns null on a witness or before the store opens. */
   readonly users: () => UsersView | null;
+  readonly isOpening: () => boolean;
   readonly serving: () => ServingGroup | null;
   readonly whyNot: () => string;
 }
@@ -77,6 +78,11 @@ export class Authority implements Authenticator {
     return this.users()?.enabled === true;
   }
 
+  /** Whether a new cluster's users are not settled yet, so that `users` returns null although there is a store (A12). */
+  get isOpening(): boolean {
+    return this.#options.isOpening();
+  }
+
   /** Whether a leader confirmed the latest completed catch-up. */
   get isConfirmed(): boolean {
     return this.#lastCatchUp.isConfirmed;
@@ -87,8 +93,8 @@ export class Authority implements Authenticator {
     this.#loginsBySocket.set(socket, loginOfOrigin(origin));
   }
 
-  originOf(socket: Socket): ClientOrigin {
-    return originOfSocket(socket, this.#options.memberHosts());
+  originOf(socket: Socket, { claimsMember = false } = {}): ClientOrigin {
+    return originOfSocket(socket, claimsMember ? this.#options.memberHosts() : []);
   }
 
   ofSocket(socket: Socket): Login {

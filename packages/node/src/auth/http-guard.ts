@@ -21,6 +21,7 @@ export type HttpAuthority = Pick<
   | "enabled"
   | "isAhead"
   | "isConfirmed"
+  | "isOpening"
   | "noUsers"
   | "ofPassword"
   | "ofSocket"
@@ -43,6 +44,7 @@ export async function httpRefusal(
   if (need === "anybody") return null;
   // A node without a store, such as a witness, cannot check logins. It has no data to protect either, so it allows the
   // request. If --status-access requires a login, however, such a node rejects the request.
+  if (need === "root" && authority.isOpening) return authority.noUsers();
   if (authority.users() === null) return statusAccess === "anybody" ? null : authority.noUsers();
   if (!authority.enabled) return null;
   const login = await httpUser(request, authority, options, need);

@@ -35,7 +35,7 @@ export const CONDITIONS = {
   copy:      { calls: "elsewhere", word: "failed",  health: N, livez: N, ready: N, voting: N, reached: N, command: N, endsWhen: "it is the one that answers at the member's address" },
   refused:   { calls: "none",      word: "refused", health: N, livez: Y, ready: N, voting: N, reached: N, command: N, endsWhen: "the members accept it" },
   waiting:   { calls: "none",      word: "waiting", health: Y, livez: Y, ready: N, voting: N, reached: N, command: N, endsWhen: "it gets its place" },
-  forming:   { calls: "none",      word: "ok",      health: Y, livez: Y, ready: N, voting: N, reached: N, command: N, endsWhen: "it has founded or joined a cluster" },
+  forming:   { calls: "none",      word: "ok",      health: Y, livez: Y, ready: N, voting: N, reached: N, command: N, endsWhen: "it has joined a cluster, or founded and opened one" },
   healing:   { calls: "none",      word: "healing", health: Y, livez: Y, ready: N, voting: N, reached: N, command: N, endsWhen: "it has installed a snapshot" },
   starting:  { calls: "later",     word: "ok",      health: Y, livez: Y, ready: N, voting: N, reached: N, command: N, endsWhen: "it has applied its log, or has found no leader" },
   contested: { calls: "local",     word: "waiting", health: Y, livez: Y, ready: N, voting: N, reached: N, command: N, endsWhen: "the members accept it, or its grace is over" },

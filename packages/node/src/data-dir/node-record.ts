@@ -17,6 +17,8 @@ export interface RestoredFrom {
   readonly source: string;
   /** The store's revision as restored, from which the first leader jumps ahead. It is absent if none does (B9). */
   readonly jumpsFrom?: number;
+  /** A higher revision that the backup's location showed. Founders may differ in it, so it is no part of `source`. */
+  readonly jumpsAbove?: number;
   /** The members that had no vote in the snapshot's cluster. It is absent if there were none (B15). */
   readonly standbys?: readonly string[];
   /** The cluster that had lost its majority, if `raftkv recover` made this one. Its other members then join (R37). */

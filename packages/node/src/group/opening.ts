@@ -22,7 +22,7 @@ export function nextOpeningStep(
   if (revision === restored?.jumpsFrom)
     return {
       kind: "revisionRaise",
-      revision: firstRevisionAfter(revision),
+      revision: firstRevisionAfter(Math.max(revision, restored.jumpsAbove ?? 0)),
       compact: compactionFloor === revision,
     };
   if (initialAuth !== true || users.enabled || revision !== EMPTY_REVISION) return null;

@@ -9,6 +9,7 @@ import {
   RELAY_HEADER,
   encodeMembersNotice,
 } from "@raftkv/protocol";
+import { AS_MEMBER_HEADER } from "@raftkv/protocol/internal";
 import type { ClientOrigin, LeaderHint, MemberAddress } from "@raftkv/protocol";
 import { setImmediate } from "@raftkv/protocol/timers";
 import type { ClientTraffic } from "../metrics/client-traffic.js";
@@ -90,7 +91,8 @@ export class NativeListener implements UpgradeHandler {
       return;
     }
     if (!this.#hasCapacityFor(socket)) return;
-    const origin = this.#host.dispatcher.authority.originOf(socket);
+    const claimsMember = request.headers[AS_MEMBER_HEADER] !== undefined;
+    const origin = this.#host.dispatcher.authority.originOf(socket, { claimsMember });
     const member = request.headers[MEMBER_HEADER]?.toString();
     if (member !== undefined) {
       const isRelayed = this.#relays.takePage(member, socket, origin);

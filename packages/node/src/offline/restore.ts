@@ -33,6 +33,8 @@ export interface RestoreOptions {
   readonly targets: readonly { readonly name: string; readonly dataDir: string }[];
   /** The least number of revisions to skip. The first leader jumps further, unless this is 0 (B9). */
   readonly bumpRevision?: number | undefined;
+  /** A revision that the lost cluster is known to have reached after the snapshot. */
+  readonly highestRevision?: number;
   /** Marks all older revisions as compacted, so that a client cannot resume a read or watch from the old cluster. */
   readonly markCompacted: boolean;
   /** Suspends expiry, trimming and age-based compaction until the operator resumes them. */
@@ -48,6 +50,7 @@ const OPTION_NAMES = Object.keys({
   members: true,
   targets: true,
   bumpRevision: true,
+  highestRevision: true,
   markCompacted: true,
   holdExpiry: true,
   control: true,
@@ -207,7 +210,11 @@ async function fillTargets(options: RestoreOptions, openTargets: readonly OpenTa
     saveRecord(
       dataDir,
       newRecord(name, options.members, {
-        restored: { ...origin, ...standbysIn(head, about.clusterId) },
+        restored: {
+          ...origin,
+          jumpsAbove: options.highestRevision ?? 0,
+          ...standbysIn(head, about.clusterId),
+        },
       }),
     );
   }

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { isDamage } from "../backup/errors.js";
 import type { Folder } from "../backup/format/folder.js";
 import { moveIn, stage, storeOf } from "../backup/founding/restore-in-place.js";
-import { revisionAfter } from "../backup/replay/catalog.js";
+import { highestRevision } from "../backup/replay/catalog.js";
 import { Replay } from "../backup/replay/replay.js";
 import { DataDirectoryError } from "../base/errors.js";
 import { firstRevisionAfter } from "../base/revision-clock.js";
@@ -131,7 +131,8 @@ async function buildFrom(
         `the data reaches only ${positionText(reached)}, and not ${positionText(end)}`,
       );
     const clusterId = record.clusterId as string;
-    const revision = firstRevisionAfter(revisionAfter(clusters, replay.store.revision));
+    // The leader jumps once more, in case another cluster has run between this command and the start.
+    const revision = firstRevisionAfter(highestRevision(clusters, replay.store.revision));
     const onCopied = progress("copying", (await estimatedBytesOf(replay.store)) ?? 0);
     const { index, term } = await stage(dataDir, replay.store, { clusterId, revision }, onCopied);
 
@@ -144,7 +145,14 @@ async function buildFrom(
     const standbys = record.members.filter((member) => !mayVote(member)).map(({ name }) => name);
     // No founder has to match the `source`, so it tells the returning members how far their logs were kept.
     const alone = newRecord(record.name, [{ name: record.name, witness: false, ...options.advertisePeer }], {
-      restored: { index, term, source: `${term}/${index}`, standbys, recovers: clusterId },
+      restored: {
+        index,
+        term,
+        source: `${term}/${index}`,
+        jumpsFrom: revision,
+        standbys,
+        recovers: clusterId,
+      },
     });
     const members = [
       ...alone.members.map((own) => ({ ...own, client: formatHostPort(options.advertiseClient) })),

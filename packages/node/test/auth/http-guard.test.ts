@@ -27,6 +27,7 @@ function authorityWith(more = {}): HttpAuthority {
   return {
     enabled: true,
     isConfirmed: true,
+    isOpening: false,
     users: twoUsers,
     noUsers: () => BEHIND,
     authorize: check,

@@ -11,8 +11,6 @@ const WAITING = { ...SHORT_PERIODS, ...AUTO };
 const RESTORING = { ...WAITING, autoRestore: true };
 const WITH_FILE = { ...RESTORING, clusterFile: CLUSTER_FILE };
 const RESTORE_BEGINS = /it is restoring cluster .*: 0% replayed/;
-/** A restore skips far ahead in the revisions, so that it repeats none that a client has seen. */
-const BUMP_MIN = 10 ** 10;
 
 /**
  * Writes the key "kept", which reaches the backup, and the key "lost", which does not. Then wipes all disks. Returns
@@ -35,13 +33,13 @@ function launchAll(cluster: SimulatedCluster): void {
   for (const name of cluster.names) cluster.launch(name);
 }
 
-/** Expects a healthy cluster with just the backed-up writes, whose revisions lie far beyond the old ones. */
+/** Expects a healthy cluster with just the backed-up writes, whose revisions lie beyond the old ones. */
 async function expectRestored(cluster: SimulatedCluster, value: string, seenRevision: number): Promise<void> {
   await allVote(cluster);
   const client = await cluster.connect();
   expect((await client.get("kept"))?.text()).to.equal(value);
   expect(await client.get("lost")).to.equal(null);
-  expect((await client.put("next", value)).revision).to.be.above(seenRevision + BUMP_MIN / 2);
+  expect((await client.put("next", value)).revision).to.be.above(seenRevision);
   const oldRead = await client.get("kept", { revision: seenRevision - 1 }).catch((error: unknown) => error);
   expect(oldRead).to.have.property("code", "COMPACTED");
   await client.close();

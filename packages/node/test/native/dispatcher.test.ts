@@ -58,6 +58,7 @@ describe("NativeDispatcher", () => {
           options: NODE_OPTIONS,
           logger: SILENT,
           memberHosts: () => [],
+          isOpening: () => false,
           clusterId: () => "c",
         }),
       ),

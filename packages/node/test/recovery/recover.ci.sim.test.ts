@@ -310,6 +310,20 @@ describe("raftkv recover (R37)", () => {
       expect((await cluster.status("n2")).revision).to.be.above((revision ?? Infinity) + 100_000);
     }));
 
+  it("repeats no token of a cluster that was recovered after it, but started before it (B9)", () =>
+    simulate({ nodes: 5, settings: WITHOUT_BACKUP }, async (cluster) => {
+      const acknowledged = await leaveBehind(cluster, "n2", "n3");
+      await recover(cluster, "n2");
+      await pause(1_000);
+      await recover(cluster, "n3");
+      await expectRecovered(cluster, "n3", acknowledged.keys(), acknowledged);
+      const { revision } = await cluster.status("n3");
+      cluster.wipe("n3");
+      await pause(1_000);
+      await expectRecovered(cluster, "n2", ["early"], acknowledged);
+      expect((await cluster.status("n2")).revision).to.be.above(revision);
+    }));
+
   it("tells a member that turns up later that its log has more than was kept", () =>
     simulate({ settings: WITHOUT_BACKUP }, async (cluster) => {
       const acknowledged = await leaveBehind(cluster, "n1", "n2", "n3");

@@ -11,8 +11,8 @@ import type { Encoding } from "../../input/byte-text.js";
 import { keyRangeOf, keyRangeOptions, keysOf } from "../../input/key-arguments.js";
 import type { KeyArguments } from "../../input/key-arguments.js";
 import { bytesFields, sayJson, sayTable } from "../../output/output.js";
-import { clusterOptions, encodingOption, flagOption } from "../../input/shared-options.js";
-import { refuseEmptyStart } from "../kv/options.js";
+import { clusterOptions, encodingOption } from "../../input/shared-options.js";
+import { YES, refuseEmptyStart } from "../kv/options.js";
 import { namedOptions, sayDone, withAuth } from "./options.js";
 
 const ACCESSES: readonly Access[] = ["read", "write", "readwrite", "append"];
@@ -143,7 +143,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       (command) =>
         keysOptions(command)
           .positional("access", { type: "string", demandOption: true, describe: ACCESSES.join(", ") })
-          .option("yes", flagOption("confirm a range that begins with the empty key, such as all keys"))
+          .option("yes", YES)
           .example(
             "$0 role allow invoices readwrite invoices/ --prefix",
             "covers keys, streams and locks with this prefix",

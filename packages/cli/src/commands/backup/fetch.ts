@@ -38,7 +38,7 @@ export async function fetch(context: Context, argv: FetchArguments): Promise<Exi
         node.fetchSnapshot(opened, work, (piece) => write(piece as Buffer)),
       );
       // The file does not know the location's later revisions, so the suggested command carries the difference (B9).
-      return { ...done, bumpRevision: node.revisionAfter(clusters) - done.revision };
+      return { ...done, bumpRevision: node.highestRevision(clusters, done.revision) + 1 - done.revision };
     },
   );
   const reportTo = target.path === "-" ? { ...context, out: context.err } : context;

@@ -38,7 +38,12 @@ interface ApplyArguments extends ClusterOptions {
   readonly yes: boolean;
 }
 
-async function readFile(context: Context, argv: ApplyArguments, into: Buffer): Promise<ExportEntry[]> {
+/** `needsYes` says whether the file was read only because of --yes. */
+async function readFile(
+  context: Context,
+  argv: ApplyArguments,
+  into: Buffer,
+): Promise<{ readonly entries: ExportEntry[]; readonly needsYes: boolean }> {
   const document = argv.document === undefined ? null : wholeNumber("--document", argv.document, 1);
   const input = await openInput(context, argv.file, () => dataInput(argv, context));
   try {
@@ -48,8 +53,12 @@ async function readFile(context: Context, argv: ApplyArguments, into: Buffer): P
       throw usageError(`the format of ${input.name} is unknown: give --format ${FORMATS.join("|")}`);
     if (document !== null && (format === "env" || format === "json"))
       throw usageError(`--document needs YAML or properties, but ${input.name} is read as ${format}`);
-    const isStrict = !argv.yes && (format === "json" || format === "yaml");
-    return await readEntries(context, input, { format, into, document, doubtsOf: roundTripDoubts, isStrict });
+    const isTyped = format === "json" || format === "yaml";
+    let needsYes = false;
+    const onWarning = (): void => void (needsYes = isTyped);
+    const reading = { format, into, document, doubtsOf: roundTripDoubts, onWarning };
+    const entries = await readEntries(context, input, { ...reading, isStrict: isTyped && !argv.yes });
+    return { entries, needsYes };
   } finally {
     input.close();
   }
@@ -106,8 +115,10 @@ async function apply(context: Context, argv: ApplyArguments): Promise<ExitCode> 
   const prefix = prefixArgument("--into", argv.into);
   const deletesMax =
     argv.maxDeletes === undefined ? Infinity : wholeNumber("--max-deletes", argv.maxDeletes, 0);
-  const entries = await readFile(context, argv, Buffer.from(prefix));
-  const release = new Release(entries, Buffer.from(prefix), { ...argv, deletesMax });
+  const { entries, needsYes } = await readFile(context, argv, Buffer.from(prefix));
+  // A pipeline that gives --yes for its values has not agreed to delete every setting.
+  const yes = argv.yes && (!needsYes || deletesMax < Infinity);
+  const release = new Release(entries, Buffer.from(prefix), { ...argv, deletesMax, yes });
   const { revisions } = release;
   try {
     await withClient(context, argv, (client) => release.write(client));

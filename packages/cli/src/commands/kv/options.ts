@@ -15,13 +15,20 @@ export const END = {
 
 export const CHUNKS = flagOption("include the internal keys that hold stream records");
 
-export const YES = flagOption("allow a range that begins with the empty key, such as all keys");
+export const YES = flagOption('allow all keys, or another range that begins with "" or "/"');
 
-/** An unset variable gives an empty key, and so a range with every program's keys. @throws {CliError} NOT_CONFIRMED. */
+/**
+ * An unset variable makes `"$DIR"` empty and `"$DIR/"` a slash, and so gives a range with every program's keys.
+ * @throws {CliError} NOT_CONFIRMED.
+ */
 export function refuseEmptyStart(keys: Uint8Array | Range<Uint8Array>, verb: string): void {
-  if (keys instanceof Uint8Array || spanOf(keys).start.length > 0) return;
-  const what = spanOf(keys).end === null ? "all keys" : "all keys before the range's end";
-  throw usageError(`nothing was changed: the key is empty; add --yes to ${verb} ${what}`, "NOT_CONFIRMED");
+  const start = keys instanceof Uint8Array ? null : Buffer.from(spanOf(keys).start).toString();
+  if (start !== "" && start !== "/") return;
+  const cause = start === "" ? "the key is empty" : 'the key is only "/"';
+  throw usageError(
+    `nothing was changed: ${cause}; add --yes to ${verb} all keys in that range`,
+    "NOT_CONFIRMED",
+  );
 }
 
 export function ttlOf(ttl: string | undefined): { readonly ttlSeconds?: number } {

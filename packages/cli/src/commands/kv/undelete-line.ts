@@ -39,7 +39,7 @@ export function lineOnKeys(
   const flags = [
     ...(argv.prefix ? ["--prefix"] : []),
     ...(argv.fromKey ? ["--from-key"] : []),
-    ...(command === "revert" && argv.key === "" ? ["--yes"] : []),
+    ...(command === "revert" && ["", "/"].includes(unescapeText(argv.key)) ? ["--yes"] : []),
     ...(argv.keyEncoding === "raw" ? [] : ["--key-encoding", argv.keyEncoding]),
   ];
   const operands = [argv.key, ...(argv.end === undefined ? [] : [argv.end])].map(unescapeText);

@@ -247,11 +247,15 @@ function withRestoreOptions<T>(
   const requestedOptions = { bumpRevision, control, holdExpiry, markCompacted };
   const source = { ...argv, location: argv.file };
   return withSnapshotOf(context, source, readPointOf(argv) || null, async (file, fetched) => {
-    // `fetched` is null for a snapshot file. For a location, its `nextRevision` is above all revisions there.
+    // `fetched` is null for a snapshot file.
     const options =
-      fetched === null || bumpRevision !== undefined
+      fetched === null
         ? requestedOptions
-        : { ...requestedOptions, bumpRevision: fetched.nextRevision - fetched.revision, markCompacted: true };
+        : {
+            ...requestedOptions,
+            highestRevision: fetched.highestRevision,
+            markCompacted: markCompacted || bumpRevision === undefined,
+          };
     const progress = bytesProgress(context, "restoring");
     try {
       return await untilSignalled(async (signal) => {
@@ -281,6 +285,8 @@ function report(
 ): void {
   const { about, floor, hash, index, keys, revision, source, stateHash } = restored;
   const { holdExpiry, json } = argv;
+  const jumps = Number(argv.bumpRevision) !== 0;
+  if (!jumps) context.err.write(`note: fencing tokens above ${revision} are given out again\n`);
   if (json) {
     sayJson(context, {
       directory,
@@ -304,8 +310,7 @@ function report(
     `The backup was saved at ${about.savedAt}. With these options, its fingerprint on every member is ${source}.`,
   );
   say(context, `It is a new cluster: members and clients of ${about.clusterId} will not recognize it.`);
-  if (Number(argv.bumpRevision) === 0) say(context, `Fencing tokens above ${revision} are given out again.`);
-  else say(context, "When it starts, its revision jumps above all earlier fencing tokens.");
+  if (jumps) say(context, "When it starts, its revision jumps above all earlier fencing tokens.");
   if (holdExpiry) say(context, "Nothing expires or is trimmed until: raftkv admin resume-expiry");
   say(context, nextStep);
 }

@@ -12,7 +12,7 @@ import type { Destination } from "../destination.js";
 import { BackupError } from "../errors.js";
 import { markText } from "../format/periods.js";
 import { isCopyFor, parseRecord } from "../promise/record.js";
-import { catalogOf, choose, revisionAfter } from "../replay/catalog.js";
+import { catalogOf, choose, highestRevision } from "../replay/catalog.js";
 import type { ClusterBackup } from "../replay/catalog.js";
 import type { Replay } from "../replay/replay.js";
 import { replayTo } from "../replay/to-point.js";
@@ -211,7 +211,6 @@ export class EmptyFounder {
     const { destination, formation, logger, options } = this.#host;
     const { dataDir } = options;
     const { clusterId } = backup;
-    const revision = revisionAfter(clusters);
     const throwIfCancelled = (): void => {
       if (this.#isRestoreUnwanted) throw new RestoreCancelled();
     };
@@ -236,7 +235,9 @@ export class EmptyFounder {
       let restored: RestoredFrom;
       try {
         this.#refuseCopy(clusterId, replay);
-        restored = await stage(dataDir, replay.store, { clusterId, revision }, throwIfCancelled);
+        const { revision } = replay.store;
+        const staged = await stage(dataDir, replay.store, { clusterId, revision }, throwIfCancelled);
+        restored = { ...staged, jumpsAbove: highestRevision(clusters, revision) };
       } finally {
         await replay.close();
       }
@@ -245,10 +246,7 @@ export class EmptyFounder {
       throwIfCancelled();
       if (!isWitness(formation.record)) moveIn(dataDir);
       formation.release(restored);
-      logger.warn(
-        { clusterId, revision },
-        `restored cluster ${clusterId} up to ${reached}; revisions go on at ${revision}`,
-      );
+      logger.warn({ clusterId }, `restored cluster ${clusterId} up to ${reached}`);
     } finally {
       // Another process may own the directory of a closed node. The next start cleans up instead.
       if (!this.#isClosed) discardUnfinished(dataDir, formation.record);

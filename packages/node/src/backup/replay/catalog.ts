@@ -68,12 +68,11 @@ export async function catalogOf(
   return ranked.sort((a, b) => a.lastMs - b.lastMs || a.follows.length - b.follows.length);
 }
 
-/** Returns the first revision that is above `reached` and above all revisions in a location (B9). */
-export function revisionAfter(clusters: readonly ClusterBackup[], reached = 0): number {
-  const highest = clusters
+/** Returns the highest revision in a location (B9). A replay may have `reached` further than the objects' names say. */
+export function highestRevision(clusters: readonly ClusterBackup[], reached: number): number {
+  return clusters
     .flatMap(({ logs, snapshots }) => [...logs, ...snapshots])
     .reduce((most, { revision }) => Math.max(most, revision), reached);
-  return highest + 1;
 }
 
 export function periodsText(clusters: readonly ClusterBackup[]): string {

@@ -162,7 +162,8 @@ export class Backup {
 
   tick(nowMs: number): void {
     const { group, store } = this.#host.serving;
-    if (store === null || this.#isStopping) return;
+    // A snapshot from before the opening would lack the users, or claim the revisions that the jump skips (A12, B9).
+    if (store === null || this.#isStopping || group.isOpening) return;
     this.#backlog.applied(store.applied.index, store.revision + group.restorableCommands, nowMs);
     this.#backlog.restorable(this.#view?.end?.index ?? 0);
     const shipper = this.#shipper;

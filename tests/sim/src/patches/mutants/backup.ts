@@ -206,10 +206,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
       "if (survey.obstacle !== null) throw survey.obstacle;",
       "",
     ]),
-    inRecover("R37", "a recovery repeats revisions", [
-      "firstRevisionAfter(revisionAfter(clusters, replay.store.revision))",
-      "replay.store.revision",
-    ]),
+    inRecover("R37", "a recovery that starts late repeats revisions", ["jumpsFrom: revision, ", ""]),
     inRecover("R37", "an interrupted recovery forgets its new record", [
       "saveRecord(survey.isDrill ? stagedOf(dataDir) : restoringOf(dataDir), record);",
       "",
@@ -221,10 +218,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
   ),
   ...noticedBy(
     testOf("auto-restore"),
-    inFounder("B9", "every restore begins at the same revision", [
-      "revisionAfter(clusters)",
-      "revisionAfter([])",
-    ]),
+    inRestore("B9", "every restore begins at the same revision", ["jumps: true", "jumps: false"]),
     inRestore("B9", "a restore keeps the history", ["markCompacted: true", "markCompacted: false"]),
     inFounder("B10", "a location that fails counts as empty", [
       'catalogOf(destination.location, "recent");',
