@@ -82,6 +82,14 @@ describe("a service under raftkv chaos", () => {
     ]);
   });
 
+  it("fails if each run of its load takes long, and fails @long", () =>
+    chaos([
+      "--faults=kill-all",
+      "--load=sleep 30; exit 7",
+      "--check=true",
+      ...serviceOf('await client.get("k")'),
+    ]).ends(1, /^FAIL: .* the load .* last exited with 7/m));
+
   it("passes with a load that runs for ever @long", () =>
     chaos([
       "--faults=kill-all",

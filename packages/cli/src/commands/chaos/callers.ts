@@ -14,8 +14,8 @@ export const CHECK_LIMIT_MS = 60_000;
 const CHECK_PAUSE_MS = 1_000;
 /** The load's current run may end by itself within this time, so that it can note the answer to its request. */
 const LAST_RUN_MS = 1_000;
-/** A load that has run this long without an end is taken to run for ever. */
-const ENDLESS_MS = 15_000;
+/** The first fault waits no longer for the end of a run. After a fault, only a run of a whole minute counts as endless. */
+const FIRST_RUN_MS = 15_000;
 /**
  * A shell repeats the load, since a `Child` for each `curl` would start a guard process each time. `$0` is the load's
  * command, and `$1` is the start of the paths of these files:
@@ -36,8 +36,8 @@ export class Callers {
   /** The running shells, each with the promise of its exit code. */
   readonly #running = new Map<Child, Promise<number>>();
   #load: Child | null = null;
-  /** Whether a run of the load has been seen to exit with 0. From then on, one that does not end has hung. */
-  #hasLoadPassed = false;
+  /** Whether the load has passed before the first fault. If so, a run that does not end has hung. It is null until then. */
+  #isQuick: boolean | null = null;
 
   constructor(context: Context, directory: string) {
     this.#context = context;
@@ -56,19 +56,21 @@ export class Callers {
 
   /**
    * Waits until a run of the load that begins from now on has succeeded, the load proves endless, or `over` fires, and
-   * then returns null. After a minute it returns how the load has failed.
+   * then returns null. After a minute it returns how the load has failed. A slow load gets two, to finish its run first.
    */
   async awaitLoad(over: AbortSignal): Promise<string | null> {
-    if (this.#load === null) return null;
+    const [load, isQuick] = [this.#load, this.#isQuick];
+    if (load === null) return null;
     const path = join(this.#directory, "load");
     const timeOf = (name: string) => statSync(`${path}.${name}`, { throwIfNoEntry: false })?.mtimeMs ?? NaN;
     const sinceMs = Date.now();
     const hasPassed = (): boolean => timeOf("passed") > sinceMs;
-    const isEndless = (): boolean => !this.#hasLoadPassed && Date.now() - timeOf("run") > ENDLESS_MS;
+    const endlessMs = isQuick === null ? FIRST_RUN_MS : isQuick ? Infinity : CHECK_LIMIT_MS;
+    const isEndless = (): boolean => this.#running.has(load) && Date.now() - timeOf("run") > endlessMs;
     const works = await waitUntil(() => hasPassed() || isEndless() || over.aborted, {
-      limitMs: CHECK_LIMIT_MS,
+      limitMs: isQuick === false ? 2 * CHECK_LIMIT_MS : CHECK_LIMIT_MS,
     });
-    this.#hasLoadPassed ||= hasPassed();
+    this.#isQuick ??= hasPassed();
     if (works) return null;
     const hasFailed = timeOf("failed") > sinceMs;
     await this.stopLoad();
