@@ -40,6 +40,8 @@ export async function runHolding(
   const leadMs = Math.min(marginMs / 4, KILL_LEAD_MS);
   /** The earliest `machineMs()` time at which the lock can expire. */
   let expiresAtMs = -Infinity;
+  /** The latest estimate of that time, which a suspend can make earlier. */
+  let estimateMs = Infinity;
   let killTimer: NodeJS.Timeout | undefined;
   let wasStalled = false;
   let hasHandledLoss = false;
@@ -55,11 +57,12 @@ export async function runHolding(
     onSignal: noteStall,
   });
   const moveDeadline = (): void => {
-    // A suspend does not bring the deadline forward, because the cluster may yet confirm the lock (C33). A lock that is
-    // lost sooner than expected leaves the job no more than the margin.
+    // A suspend does not bring the deadline forward until the cluster has denied the lock (C33). A lock that is lost
+    // sooner than expected leaves the job no more than the margin.
+    if (!hasHandledLoss) estimateMs = machineMs() + lock.remainingMs;
     expiresAtMs = hasHandledLoss
-      ? Math.min(expiresAtMs, machineMs() + marginMs)
-      : Math.max(expiresAtMs, machineMs() + lock.remainingMs);
+      ? Math.min(expiresAtMs, estimateMs, machineMs() + marginMs)
+      : Math.max(expiresAtMs, estimateMs);
     child.guardUntil({ untilMs: expiresAtMs - marginMs / 2, killAtMs: expiresAtMs - leadMs });
   };
   const kill = (): void => {
