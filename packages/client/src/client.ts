@@ -1,4 +1,5 @@
 import { Namespace } from "@raftkv/protocol";
+import { invalid } from "./base/invalid.js";
 import type { CatalogChangeReply, CatalogReply, CompactReply, LeaseInfo } from "@raftkv/protocol";
 import type { RouteChange } from "@raftkv/protocol";
 import type { ClientLoads } from "@raftkv/protocol/internal";
@@ -308,7 +309,8 @@ export class Client extends KeyValueClient {
    * two clients share their connections, so closing either closes both.
    * @throws {RaftKvError} INVALID_ARGUMENT.
    */
-  namespace(prefix: Bytes): Client {
+  namespace(prefix: Bytes, options?: never): Client {
+    if (typeof options === "object") throw invalid("namespace() has no options: pass them to each call");
     const prefixBytes = toBytes("key", prefix);
     return new Client(
       this.#channel,

@@ -1,5 +1,6 @@
 import { runInNewContext } from "node:vm";
 import { expect } from "chai";
+import { inexactNumbersIn } from "../dist/model/inexact-numbers.js";
 import { encodeJson } from "../dist/model/schema.js";
 
 class Money {
@@ -68,5 +69,43 @@ describe("encodeJson", () => {
       [new Point(), new Filters(), new URL("http://a"), Object.assign(new Money(), { toJSON: () => 4711 })],
     ];
     expect(encodeJson(kept, null)).to.equal(JSON.stringify(kept));
+  });
+});
+
+describe("private fields", () => {
+  it("are found as a compiler writes them, unless they are static", () => {
+    const __classPrivateFieldGet = (owner: object): unknown => TEXTS.get(owner);
+    class Compiled {
+      id = 1;
+      get balance(): unknown {
+        return __classPrivateFieldGet(this);
+      }
+    }
+    class Counted {
+      static #count = 0;
+      id = Counted.next();
+      static next(): number {
+        return (this.#count += 1);
+      }
+    }
+    expect(() => encodeJson(new Compiled(), null)).to.throw("private fields");
+    expect(encodeJson(new Counted(), null)).to.equal('{"id":1}');
+  });
+});
+
+describe("inexactNumbersIn", () => {
+  it("finds the numbers that JavaScript would change, and no double and no digits within a string", () => {
+    const changed = [
+      "9007199254740993",
+      "0.12345678901234567891",
+      "1700000000.123456789",
+      "1e400",
+      "1.5E-400",
+    ];
+    const kept = ["9007199254740992", "0", "0.0e5", "1e300", "67.322097778320312", "0.000012345678901234567"];
+    const strings = '"9007199254740993","\\"1e400","\\\\"';
+    const json = Buffer.from(`{"a":[${strings}, ${kept.join()},-${changed.join(",\n-")}],"b":true}`);
+    expect(() => JSON.parse(json.toString()) as unknown).not.to.throw();
+    expect(inexactNumbersIn(json)).to.deep.equal(changed);
   });
 });

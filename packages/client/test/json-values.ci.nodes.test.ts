@@ -67,6 +67,16 @@ describe("client.json()", () => {
     }
   });
 
+  it("does not move such a number to another key, but writes other values beside it", async () => {
+    const values = real.client.json<object>({ prefix: "moves/" });
+    await real.client.put("moves/big", '{"id":12345678901234567891}');
+    const copy = (change: (value: object | null) => object) =>
+      real.client.stm(async (tx) => values.in(tx).put("copy", change(await values.in(tx).get("big"))));
+    expect(await codeOf(copy((value) => ({ value })))).to.equal("INVALID_VALUE");
+    await copy(() => ({ id: Number.MAX_SAFE_INTEGER }));
+    expect(await values.delete("copy", { id: "copy" } as object)).to.equal(true);
+  });
+
   it("reads values back with the schema's type, defaults and transformations", async () => {
     const { prefix, users } = fresh();
     await users.put("7", { name: "Alice", at: new Date(5) });

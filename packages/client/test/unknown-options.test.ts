@@ -24,6 +24,26 @@ describe("the check of option names", () => {
   const refusal = async (call: () => unknown): Promise<string> =>
     (await failure((async () => call())(), "INVALID_ARGUMENT")).message;
 
+  it("refuses a condition wherever it would be dropped, and a function that returns a generator", async () => {
+    function* steps(): Generator<void> {}
+    const { revision } = await client.put("z", "kept");
+    for (const call of [
+      () => client.put("z", "v", js({ id: "z", ifAbsent: true })),
+      () => client.delete("z", js({ key: "z", ifVersion: 9 })),
+      () => client.delete(js({ prefix: "z", version: 7 })),
+      () =>
+        client
+          .txn(js(compare("z").version.equals(0)))
+          .then(put("z", "v"))
+          .commit(),
+      () => client.namespace("n/", js({ ttlSeconds: 1 })),
+      () => client.stm(() => steps()),
+      () => client.withLock("lock", () => steps()),
+    ])
+      await refusal(call);
+    expect((await client.get("z"))?.modRevision).to.equal(revision);
+  });
+
   it("refuses an unknown option in every call, and writes nothing", async () => {
     const lock = await client.lock("held");
     const lease = await client.lease({ ttlSeconds: 60 });

@@ -23,7 +23,7 @@ import { RangeReader } from "./range-query.js";
 import type { CountOptions, RangeOptions, RangeResult } from "./range-query.js";
 import type { Requests } from "../requests/requests.js";
 import type { DeleteResult, IncrementResult, PutResult } from "../model/results.js";
-import { Txn } from "../model/txn.js";
+import { refuseArguments, Txn } from "../model/txn.js";
 import type { TxnResult } from "../model/txn.js";
 
 /** The part of `Client` that reads and writes keys. */
@@ -193,7 +193,8 @@ export class KeyValueClient {
   }
 
   /** Starts a transaction: `client.txn().if(…).then(…).else(…).commit()`. `txn<string>()` types its keys as strings. */
-  txn<K extends Bytes = Bytes>(): Txn<K> {
+  txn<K extends Bytes = Bytes>(...none: readonly never[]): Txn<K> {
+    refuseArguments(none);
     return new Txn<K>((transaction, options) => {
       try {
         checkNamespace(transaction, this.#prefix);

@@ -3,20 +3,17 @@
 /** Caches `hasPrivateFields` by prototype. */
 const PRIVATE_FIELDS = new WeakMap<object, boolean>();
 
-/** A number that a double cannot hold has at least 16 digits, or a large exponent. */
-const LONG_NUMBER = /[\d.]{16}|\d[eE][+-]?\d{3}/;
-const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|\d[\d.eE+-]*/g;
-
 /**
  * Describes the first part of `value` whose content JSON does not keep, or returns null. `undefined` and methods have no
- * content. `value` must have a JSON form, and so no cycle.
+ * content. `given` must have a JSON form, and so no cycle.
+ * @param callsToJson whether to look into what `toJSON` returns, which may be as costly as the whole write.
  */
-export function lossIn(given: unknown, field: string | number = ""): string | null {
+export function lossIn(given: unknown, callsToJson: boolean, field: string | number = ""): string | null {
   let value = given;
   if (typeof value === "object" && value !== null && hasToJson(value)) {
     if (value instanceof Date && value.toJSON === Date.prototype.toJSON)
       return Number.isNaN(value.getTime()) ? described(field, "an invalid Date") : null;
-    if (Buffer.isBuffer(value)) return null;
+    if (!callsToJson || Buffer.isBuffer(value)) return null;
     value = value.toJSON(String(field));
   }
   if (typeof value !== "object" || value === null) {
@@ -26,16 +23,18 @@ export function lossIn(given: unknown, field: string | number = ""): string | nu
   }
   let loss: string | null = null;
   if (Array.isArray(value)) {
-    for (let at = 0; at < value.length && loss === null; at += 1) loss = lossIn(value[at], at);
+    for (let at = 0; at < value.length && loss === null; at += 1) loss = lossIn(value[at], callsToJson, at);
     return loss;
   }
   if (Object.getPrototypeOf(value) !== Object.prototype) {
     const tag = Object.prototype.toString.call(value).slice("[object ".length, -1);
-    if (tag === "String" || tag === "Number" || tag === "Boolean") return lossIn(value.valueOf(), field);
+    if (tag === "String" || tag === "Number" || tag === "Boolean")
+      return lossIn(value.valueOf(), callsToJson, field);
     const kind = hiddenKind(value, tag);
     if (kind !== null) return described(field, kind);
   }
-  for (const name of Object.keys(value)) loss ??= lossIn((value as Record<string, unknown>)[name], name);
+  for (const name of Object.keys(value))
+    loss ??= lossIn((value as Record<string, unknown>)[name], callsToJson, name);
   return loss;
 }
 
@@ -51,12 +50,11 @@ function hiddenKind(value: object, tag: string): string | null {
   const isEmpty = Object.keys(value).length === 0;
   // The last prototype is Object's, of which each vm context has its own.
   for (let type = prototypeOf(value); type !== null && prototypeOf(type) !== null; type = prototypeOf(type)) {
+    const ofClass = `an object of the class ${type.constructor.name}`;
+    if (hasPrivateFields(type)) return `${ofClass}, which has private fields and no toJSON()`;
     // Without any public field, the methods and getters of a class must take their content from elsewhere.
-    if (
-      hasPrivateFields(type) ||
-      (isEmpty && Object.getOwnPropertyNames(type).some((name) => name !== "constructor"))
-    )
-      return `an object of the class ${type.constructor.name}, which has private fields and no toJSON()`;
+    if (isEmpty && Object.getOwnPropertyNames(type).some((name) => name !== "constructor"))
+      return `${ofClass}, which has methods, but neither a public field nor toJSON()`;
   }
   return null;
 }
@@ -65,30 +63,21 @@ function prototypeOf(value: object): object | null {
   return Object.getPrototypeOf(value) as object | null;
 }
 
-/** Only the source of a class shows its private fields. A private method is called, and holds no content. */
+/**
+ * Only the source of a class shows its private fields, or a compiler's helpers for them. A private method is called, and
+ * holds no content.
+ */
 function hasPrivateFields(type: object): boolean {
-  const has = PRIVATE_FIELDS.get(type) ?? /\bthis\.#[\w$]+(?![\w$(])/.test(String(type.constructor));
+  const isOfInstance = (source: string): boolean =>
+    /__(?:classPrivateField|private(?:Get|Set))/.test(source) ||
+    [...source.matchAll(/\bthis\.(#[\w$]+)(?![\w$(])/g)].some(
+      ([, name]) => !source.includes(`static ${name}`),
+    );
+  const has = PRIVATE_FIELDS.get(type) ?? isOfInstance(String(type.constructor));
   PRIVATE_FIELDS.set(type, has);
   return has;
 }
 
 function described(field: string | number, kind: string): string {
   return `${field === "" ? "it" : `its field ${JSON.stringify(field)}`} is ${kind}`;
-}
-
-/** Returns whether a JSON text has a number that would be another one after JavaScript has read and written it. */
-export function hasInexactNumber(json: string): boolean {
-  if (!LONG_NUMBER.test(json)) return false;
-  return (json.match(STRING_OR_NUMBER) ?? []).some((token) => {
-    if (token.startsWith('"') || token === String(Number(token))) return false;
-    const [number, digits] = [Number(token), digitsOf(token)];
-    // C and its relatives write a double with 17 digits, such as 0.10000000000000001 for 0.1.
-    const isDouble = token.includes(".") && digits === digitsOf(number.toPrecision(17));
-    return !isDouble && digits !== digitsOf(String(number));
-  });
-}
-
-/** Returns the significant digits of a number. */
-function digitsOf(number: string): string {
-  return number.replace(/e.*|\./gi, "").replace(/^0+|(?<!0)0+$/g, "");
 }

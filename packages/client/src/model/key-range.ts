@@ -87,9 +87,10 @@ export function checkRangeFields(
   isOption?: (field: string, value: unknown) => boolean,
 ): void {
   if (typeof keys !== "object" || isBytes(keys) || Array.isArray(keys)) return;
+  const ownFields = "routeId" in keys ? FIELDS_OF_ROUTES : RANGE_FIELDS;
   for (const field in keys) {
     const value: unknown = Reflect.get(keys, field) ?? null;
-    if (value === null || FIELDS_OF_ROUTES.includes(field) || isOption?.(field, value) === true) continue;
+    if (value === null || ownFields.includes(field) || isOption?.(field, value) === true) continue;
     throw invalid(`a range has no field "${field}": ${adviceOn(field, RANGE_FIELDS)}`);
   }
 }

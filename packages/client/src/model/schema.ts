@@ -52,7 +52,8 @@ export function encodeJson(value: unknown, schema: Schema<unknown, unknown> | nu
   }
   if (text === undefined)
     throw new RaftKvError("INVALID_VALUE", `a value of type ${typeof value} has no JSON form`);
-  const loss = lossIn(value);
+  // What `toJSON` loses shows in the text as null or as an empty object.
+  const loss = lossIn(value, text.includes("null") || text.includes("{}"));
   if (loss !== null) throw new RaftKvError("INVALID_VALUE", `JSON would not keep the value, because ${loss}`);
   if (schema !== null) validate(JSON.parse(text), schema, "the value");
   return text;

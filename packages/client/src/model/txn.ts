@@ -110,8 +110,14 @@ export class Txn<K extends Bytes = Bytes> {
   }
 }
 
+/** A compare that is passed to `txn` would be dropped, and leave a blind write. */
+export function refuseArguments(given: readonly unknown[]): void {
+  if (given.length > 0) throw invalid("txn() takes no arguments: write txn().if(…).then(…)");
+}
+
 /** Starts a nested transaction, to be passed to `then` or `else`. */
-export function txn<K extends Bytes = Bytes>(): Txn<K> {
+export function txn<K extends Bytes = Bytes>(...none: readonly never[]): Txn<K> {
+  refuseArguments(none);
   return new Txn<K>(null);
 }
 

@@ -25,6 +25,9 @@ const BOOLEANS = [
   "exact",
 ];
 
+/** Other libraries have options of these names, which decide whether or how long a write holds. No record has them. */
+const CONDITION = /^(?:if[A-Z]|onlyIf|[nx]x$|dryRun$|expiresIn$)/;
+
 /** The size limit of `#unrelatedFields`. Field names may come from a program's data, so their number is unbounded. */
 const UNRELATED_FIELDS_MAX = 100;
 
@@ -74,7 +77,7 @@ export class OptionNames<Options extends object> {
       const isBoolean = this.#acceptedNames.get(name);
       if (isBoolean === true) checkBoolean(call, name, options[name]);
       if (isBoolean !== undefined || hasNoEffect(name, options[name], subject)) continue;
-      if (!isRecordOf(options, subject) || this.#isMisspelt(options, name))
+      if (!isRecordOf(options, subject) || CONDITION.test(name) || this.#isMisspelt(options, name))
         throw invalid(`${call}() has no option "${name}": ${this.#advice(name, options)}`);
     }
   }

@@ -5,7 +5,7 @@ import type { KeyValueClient } from "../kv/key-value-client.js";
 import { Attempt } from "./stm-attempt.js";
 import type { Stm, StmBody } from "./stm-attempt.js";
 import type { KeyValue } from "../model/key-value.js";
-import { hasInexactNumber } from "../model/json-losses.js";
+import { inexactNumbersIn } from "../model/inexact-numbers.js";
 import { put } from "../model/operations.js";
 import type { Operation, PutFields } from "../model/operations.js";
 import type { PutOptions } from "../model/key-options.js";
@@ -51,7 +51,7 @@ export interface JsonInTransaction<Input, Output> {
 }
 
 const PAGE_LIMIT = 100;
-const PAGE_OPTIONS = ["prefix", "after", "limit", "order", "timeoutMs", "signal"];
+const PAGE_OPTIONS = ["prefix", "after", "limit", "order", "timeoutMs", "signal", "consistency"];
 const JSON_OPTIONS = new OptionNames<JsonOptions>({ prefix: true, schema: true });
 
 /** The JSON values under a prefix. Besides the errors of the client's calls, every method can fail with INVALID_VALUE. */
@@ -72,7 +72,7 @@ export class JsonValues<Input = unknown, Output = Input> {
 
   /** Returns the value, or null if the key does not exist. */
   async get(name: string, options: GetOptions = NO_OPTIONS): Promise<Output | null> {
-    const kv = await this.#client.get(this.#keyOf(name), options);
+    const kv = await this.#client.get(this.#keyOf(name), this.#withKey(name, options));
     return kv === null ? null : this.#decode(kv);
   }
 
@@ -91,7 +91,7 @@ export class JsonValues<Input = unknown, Output = Input> {
 
   /** Returns whether the key existed. */
   async delete(name: string, options: RequestOptions = NO_OPTIONS): Promise<boolean> {
-    return (await this.#client.delete(this.#keyOf(name), options)).deleted > 0;
+    return (await this.#client.delete(this.#keyOf(name), this.#withKey(name, options))).deleted > 0;
   }
 
   /**
@@ -127,7 +127,12 @@ export class JsonValues<Input = unknown, Output = Input> {
       put: (name, value, fields = NO_OPTIONS) => {
         const key = this.#keyOf(name);
         refuseRounding(tx.reads.get(Buffer.from(key).toString("latin1")) ?? null);
-        tx.put(key, encodeJson(value, this.#schema), this.#withKey(name, fields));
+        const json = encodeJson(value, this.#schema);
+        // A value that moves to another key takes its rounded ids along.
+        if (/(?<![\w.])\d{16}/.test(json))
+          for (const read of tx.reads.values())
+            refuseRounding(read, (number) => json.includes(String(Number(number))));
+        tx.put(key, json, this.#withKey(name, fields));
       },
       delete: (name) => tx.delete(this.#keyOf(name)),
     };
@@ -204,7 +209,7 @@ export class JsonValues<Input = unknown, Output = Input> {
     return this.#prefix + toText("name", name);
   }
 
-  /** A record that serves as its own options has the name, whereas a put recognizes it by the key. */
+  /** A record that serves as its own options has the name, whereas the client recognizes it by the key. */
   #withKey<Options extends object>(name: string, options: Options): Options {
     if (options === NO_OPTIONS || !isRecordOf(Object(options) as object, name)) return options;
     return { ...options, key: this.#keyOf(name) };
@@ -216,8 +221,8 @@ export class JsonValues<Input = unknown, Output = Input> {
 }
 
 /** A program in another language may have stored a number, such as a 64-bit id, that a write would put back rounded. */
-function refuseRounding(read: KeyValue | null): void {
-  if (read === null || !hasInexactNumber(read.text())) return;
+function refuseRounding(read: KeyValue | null, isWritten: (number: string) => boolean = () => true): void {
+  if (read === null || !inexactNumbersIn(read.value).some(isWritten)) return;
   const subject = `the value of ${JSON.stringify(Buffer.from(read.key).toString())}`;
   const message = `${subject} has a number that JavaScript cannot hold exactly: store that number as a string`;
   throw new RaftKvError("INVALID_VALUE", message);

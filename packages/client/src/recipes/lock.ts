@@ -6,7 +6,7 @@ import { valueFor } from "./holders.js";
 import type { RecipeClient } from "./recipe-client.js";
 import type { MarginOption } from "../model/lease.js";
 import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
-import { HOLDER_OPTIONS, REQUEST_NAMES, toFunction } from "../options/options.js";
+import { HOLDER_OPTIONS, REQUEST_NAMES, refuseGenerator, toFunction } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
 import { WaitingLine } from "./waiting-line.js";
 import type { LineEntry } from "./waiting-line.js";
@@ -139,6 +139,7 @@ export async function withLock<T>(
   let result: T;
   try {
     result = await work(lock);
+    refuseGenerator("what the function returns", result);
   } catch (error) {
     await lock[Symbol.asyncDispose]();
     throw error;

@@ -1,4 +1,5 @@
 import { RaftKvError } from "@raftkv/protocol";
+import { refuseGenerator } from "../options/options.js";
 import type { Compare } from "@raftkv/protocol";
 import { delay } from "@raftkv/protocol/timers";
 import { wantedWaitMs } from "../base/backoff.js";
@@ -114,6 +115,7 @@ export class Attempt implements Stm {
     let result: Awaited<Result>;
     try {
       result = await body(this);
+      refuseGenerator("what the function returns", result);
       if (this.#readFailure !== null) throw this.#readFailure;
     } catch (error) {
       // A read failed because the snapshot was compacted and could not advance. Run the body again at a newer revision.

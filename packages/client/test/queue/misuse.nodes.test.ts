@@ -78,7 +78,8 @@ describe("a queue that is used in a way that cannot work", () => {
     const worker = jobs.work(() => {});
     for (const options of [{ graceMs: -1 }, { force: true }, 500, true])
       expect(await failure(worker.close(options as never))).to.include({ code: "INVALID_ARGUMENT" });
-    for (const given of ["SIGTERM", null, { timeoutMs: 5 }]) await worker.close(given as never);
+    for (const given of ["SIGTERM", new Event("abort"), null, { timeoutMs: 5 }])
+      await worker.close(given as never);
     expect((await jobs.counts()).waiting).to.equal(0);
   });
 

@@ -235,7 +235,8 @@ describe("a queue's worker", () => {
         expect((await stored()).map((kv) => [kv.text(), kv.version])).to.deep.equal([["3", 2]]);
         job.progress("x".repeat(1_022));
         await pause(1_000);
-        expect(codes).to.deep.equal(["TOO_LARGE"]);
+        job.progress({ percent: Number.NaN });
+        expect(codes).to.deep.equal(["TOO_LARGE", "INVALID_VALUE"]);
         job.progress(4);
         job.progress(5);
         end();

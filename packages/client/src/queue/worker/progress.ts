@@ -25,7 +25,13 @@ export class Progress {
   }
 
   set(value: unknown): void {
-    const json = encodeJson(value, null);
+    let json: string;
+    try {
+      json = encodeJson(value, null);
+    } catch (error) {
+      // A value that is only shown, such as 0 / 0 percent, must not make the job run again.
+      return this.#epoch.report(error, null);
+    }
     const bytes = Buffer.byteLength(json);
     if (bytes > BYTES_MAX)
       throw new RaftKvError("INVALID_VALUE", `the progress has ${bytes} bytes: allowed are ${BYTES_MAX}`);

@@ -74,8 +74,8 @@ export class Worker {
   async close(options: WorkerCloseOptions = {}): Promise<void> {
     if (typeof options === "number" || typeof options === "boolean")
       throw invalid(`the options of close() are ${String(options)}: { graceMs } is expected`);
-    // A program may use this method as a listener, which gets a signal's name.
-    const given = typeof options === "object" && options !== null ? options : {};
+    // A program may use this method as a listener, which gets a signal's name or an event.
+    const given = typeof options === "object" && options !== null && !("timeStamp" in options) ? options : {};
     CLOSE_OPTIONS.check("worker.close", given);
     const graceMs = given.graceMs ?? null;
     if (graceMs !== null) toTimerMs("graceMs", graceMs, 0);
