@@ -21,11 +21,11 @@ describe("the next steps of raftkv setup", () => {
     expect(unwrapped).to.contain(["raftkv setup renew", ...renewal, "```"].join("\n"));
   });
 
-  it("unset RAFTKV_ENDPOINTS before they enable authentication, but only if it is set", async () => {
+  it("unset RAFTKV_ENDPOINTS before they name the client folder, but only if it is set", async () => {
     const line = "setup a=a.test";
     const steps = await nextSteps(line, temporaryDirectory(), { RAFTKV_ENDPOINTS: "other.test:7401" });
-    expect(steps.at(-3)).to.equal("unset RAFTKV_ENDPOINTS");
-    expect(steps.at(-1)).to.contain("auth enable");
+    expect(steps.at(-2)).to.equal("unset RAFTKV_ENDPOINTS");
+    expect(steps.at(-1)).to.contain("export RAFTKV_CLIENT_DIR=");
     expect((await nextSteps(line, temporaryDirectory())).join()).not.to.contain("unset");
   });
 

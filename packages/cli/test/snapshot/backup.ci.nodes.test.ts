@@ -99,7 +99,7 @@ describe("a backup of a cluster (R23, S10)", () => {
     await load.stop();
 
     const restored = await planCluster();
-    const results = await restoreAll(restored, file);
+    const results = await restoreAll(restored, file, "--bump-revision", "0");
     expect(new Set(results.map(({ source, stateHash }) => `${source} ${stateHash}`)).size).to.equal(1);
     const checkpoints = restored.options.map(({ dataDir }) =>
       readFileSync(join(dataDir, "groups", "1", "checkpoint"), "hex"),

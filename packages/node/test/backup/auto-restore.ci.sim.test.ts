@@ -323,6 +323,6 @@ describe("an empty node with --auto-restore (B11)", () => {
       await writing;
       for (const name of old) cluster.kill(name);
       await until("the new node leads", async () => (await cluster.status("new")).role === "leader", SLOWLY);
-      expect((await cluster.status("new")).revision).to.be.above(BUMP_MIN);
+      expect((await cluster.status("new")).revision).to.be.above(10 ** 10);
     }));
 });

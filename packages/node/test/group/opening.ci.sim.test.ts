@@ -56,7 +56,9 @@ function keepAsking(cluster: SimulatedCluster): () => Promise<string[]> {
     ...ANONYMOUS_REQUESTS.map(([line, body]) =>
       repeat(line, async () => (await cluster.request(name, line, {}, body)).status < 300),
     ),
-    repeat("a hash", async () => (await cluster.page(name, "/v1/status?hash=true")).text.includes('"hash":"')),
+    repeat("a hash", async () =>
+      (await cluster.page(name, "/v1/status?hash=true")).text.includes('"hash":"'),
+    ),
     repeat("a login", async () => {
       const reply = await ask(cluster, name, loginRequest(1, 0, { kind: "connection" }));
       return reply.op === Op.login && !reply.enabled;
@@ -105,7 +107,7 @@ describe("a cluster that is founded with --initial-auth (A12)", () => {
       expect(await stop()).to.have.members([
         ...ANONYMOUS_REQUESTS.map(([line]) => line),
         "a hash",
-"a login",
+        "a login",
         "a native put",
       ]);
     }));
