@@ -259,7 +259,7 @@ describe("the reading of a command line", () => {
     for (const env of [
       { RAFT_HOST: "a:1" },
       { RAFTKV_URL: "a:1", RAFTKV_CLIENT_DIR: "/c" },
-      { RAFTKV_USR: "u" },
+      { RAFTKV_CA_CERT: "f" },
     ])
       expect(await warnings("health", env)).to.match(/^warning: .* has no effect/);
     expect([
