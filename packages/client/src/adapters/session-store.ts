@@ -145,7 +145,8 @@ class Sessions {
     const key = this.#keyOf(id);
     const origin = this.#originOf(session, key);
     const lifetimeMs = this.#lifetimeMsOf(session);
-    const write = put(key, encode(session), { ttlSeconds: toTtlSeconds(lifetimeMs) });
+    const { failure, text } = encodeSound(session);
+    const write = put(key, text, { ttlSeconds: toTtlSeconds(lifetimeMs) });
     const { results } = await this.#client
       .txn<string>()
       .if(...(origin === null ? [] : [compare(key).createRevision.equals(origin.createRevision)]))
@@ -153,6 +154,7 @@ class Sessions {
       .commit();
     const savedKv = results[1]?.kind === "get" ? results[1].kv : null;
     if (savedKv !== null) this.#setOrigin(session, savedKv, lifetimeMs);
+    if (failure !== null) throw failure;
   }
 
   /**
@@ -258,4 +260,24 @@ function encode(session: SessionData): ReturnType<typeof encodeJson> {
 
 function decode({ key, value }: KeyValue<string>): SessionData {
   return decodeJson<SessionData>(value, null, `the session in ${JSON.stringify(key)}`);
+}
+
+/**
+ * Leaves out the fields that JSON would change, and returns the error for the first. express-session saves after it has
+ * answered, so refusing the whole session would silently drop a login that the user was told of.
+ */
+function encodeSound(session: SessionData): { readonly text: string; readonly failure: unknown } {
+  try {
+    return { text: encode(session), failure: null };
+  } catch (failure) {
+    if (METADATA in session) throw failure;
+    const sound = Object.entries(session).filter(([name, value]) => {
+      try {
+        return encodeJson({ [name]: value as unknown }, null) !== "";
+      } catch {
+        return false;
+      }
+    });
+    return { text: encodeJson(Object.fromEntries(sound), null), failure };
+  }
 }

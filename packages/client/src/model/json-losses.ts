@@ -52,9 +52,9 @@ function hiddenKind(value: object, tag: string): string | null {
   for (let type = prototypeOf(value); type !== null && prototypeOf(type) !== null; type = prototypeOf(type)) {
     const ofClass = `an object of the class ${type.constructor.name}`;
     if (hasPrivateFields(type)) return `${ofClass}, which has private fields and no toJSON()`;
-    // Without any public field, the methods and getters of a class must take their content from elsewhere.
-    if (isEmpty && Object.getOwnPropertyNames(type).some((name) => name !== "constructor"))
-      return `${ofClass}, which has methods, but neither a public field nor toJSON()`;
+    // Without any public field, the getters of a class must take their content from elsewhere.
+    if (isEmpty && Object.values(Object.getOwnPropertyDescriptors(type)).some((one) => "get" in one))
+      return `${ofClass}, which has getters, but neither a public field nor toJSON()`;
   }
   return null;
 }
@@ -69,7 +69,7 @@ function prototypeOf(value: object): object | null {
  */
 function hasPrivateFields(type: object): boolean {
   const isOfInstance = (source: string): boolean =>
-    /__(?:classPrivateField|private(?:Get|Set))/.test(source) ||
+    /_(?:classPrivateField|_private(?:Get|Set))/.test(source) ||
     [...source.matchAll(/\bthis\.(#[\w$]+)(?![\w$(])/g)].some(
       ([, name]) => !source.includes(`static ${name}`),
     );

@@ -54,7 +54,11 @@ export function encodeJson(value: unknown, schema: Schema<unknown, unknown> | nu
     throw new RaftKvError("INVALID_VALUE", `a value of type ${typeof value} has no JSON form`);
   // What `toJSON` loses shows in the text as null or as an empty object.
   const loss = lossIn(value, text.includes("null") || text.includes("{}"));
-  if (loss !== null) throw new RaftKvError("INVALID_VALUE", `JSON would not keep the value, because ${loss}`);
+  if (loss !== null)
+    throw new RaftKvError(
+      "INVALID_VALUE",
+      `JSON would not keep the value, because ${loss}: convert that first`,
+    );
   if (schema !== null) validate(JSON.parse(text), schema, "the value");
   return text;
 }

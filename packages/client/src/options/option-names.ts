@@ -25,8 +25,8 @@ const BOOLEANS = [
   "exact",
 ];
 
-/** Other libraries have options of these names, which decide whether or how long a write holds. No record has them. */
-const CONDITION = /^(?:if[A-Z]|onlyIf|[nx]x$|dryRun$|expiresIn$)/;
+/** Other libraries have options of these names, which decide whether, when or for how long a write holds. No record has them. */
+const CONDITION = /^(?:if[A-Z]|onlyIf|[nx]x$|dryRun$|expiresIn$|jobId$|runAt$)/;
 
 /** The size limit of `#unrelatedFields`. Field names may come from a program's data, so their number is unbounded. */
 const UNRELATED_FIELDS_MAX = 100;
@@ -103,7 +103,7 @@ export class OptionNames<Options extends object> {
     // The caller wrote `put(key, value, lease)`, passing the Lease as the options.
     if ("revoke" in options && this.names.includes("lease")) return 'did you mean "lease"?';
     if (name === "prefix") return "calls that take a range take { prefix } in the place of the key";
-    return this.#leniency.hints?.get(name) ?? adviceOn(name, this.names);
+    return this.#leniency.hints?.get(name) ?? adviceOnForeign(name, this.names) ?? adviceOn(name, this.names);
   }
 }
 
@@ -121,6 +121,16 @@ export function isRecordOf(options: object, subject: unknown): boolean {
 export function refuseUnknownFields(owner: string, given: object, names: readonly string[]): void {
   const [field] = unknownFields(given, names);
   if (field !== undefined) throw invalid(`${owner} has no field "${field}": ${adviceOn(field, names)}`);
+}
+
+/** Returns what takes the place of another library's option, or null. */
+function adviceOnForeign(name: string, names: readonly string[]): string | null {
+  if (/^(?:namespace|keyPrefix)$/.test(name)) return "client.namespace() gives a client for a prefix";
+  if (/^(?:if[A-Z]|[nx]x$|[NX]X$)/.test(name)) return "put the condition in a transaction";
+  const meant = { EX: "ttlSeconds", expiresIn: "ttlSeconds", jobId: "id", tz: "timeZone", pattern: "cron" }[
+    name
+  ];
+  return meant !== undefined && names.includes(meant) ? `did you mean "${meant}"?` : null;
 }
 
 export function adviceOn(field: string, names: readonly string[]): string {

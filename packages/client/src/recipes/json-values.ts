@@ -222,9 +222,10 @@ export class JsonValues<Input = unknown, Output = Input> {
 
 /** A program in another language may have stored a number, such as a 64-bit id, that a write would put back rounded. */
 function refuseRounding(read: KeyValue | null, isWritten: (number: string) => boolean = () => true): void {
-  if (read === null || !inexactNumbersIn(read.value).some(isWritten)) return;
+  const number = read === null ? undefined : inexactNumbersIn(read.value).find(isWritten);
+  if (read === null || number === undefined) return;
   const subject = `the value of ${JSON.stringify(Buffer.from(read.key).toString())}`;
-  const message = `${subject} has a number that JavaScript cannot hold exactly: store that number as a string`;
+  const message = `${subject} has ${number.slice(0, 40)}, which JavaScript cannot hold exactly: put() it as a string`;
   throw new RaftKvError("INVALID_VALUE", message);
 }
 

@@ -136,16 +136,24 @@ export async function withLock<T>(
   }
   const entry = await waitForLock(client, name, options);
   const lock = new Lock(name, entry);
-  let result: T;
+  let outcome: { readonly result: T } | { readonly abort: unknown };
   try {
-    result = await work(lock);
-    refuseGenerator("what the function returns", result);
+    outcome = { result: await work(lock) };
+    refuseGenerator("what the function returns", outcome.result);
   } catch (error) {
-    await lock[Symbol.asyncDispose]();
-    throw error;
+    // A function that obeys the signal throws its reason, or an AbortError with that cause. Any other error is its own.
+    const { aborted, reason } = lock.signal as { readonly aborted: boolean; readonly reason: unknown };
+    if (!aborted || (error !== reason && (error as Error | null)?.cause !== reason)) {
+      await lock[Symbol.asyncDispose]();
+      throw error;
+    }
+    outcome = { abort: error };
   }
   const cause = await entry.lease.releaseAndJudge();
-  if (cause === null) return result;
+  if (cause === null) {
+    if ("abort" in outcome) throw outcome.abort;
+    return outcome.result;
+  }
   const message = `lock ${JSON.stringify(name)} was lost before its function ended: ${cause.message}`;
   throw new RaftKvError("LOCK_LOST", message, { cause });
 }

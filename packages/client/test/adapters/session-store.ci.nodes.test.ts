@@ -46,6 +46,15 @@ describe("sessionStore", () => {
   const keys = async () => (await real.client.getRange({ prefix })).entries.map(({ key }) => key);
   const remainingMs = async () => (await real.client.timeToLive((await keys())[0]!))?.remainingMs;
 
+  it("keeps a login beside a field that JSON would change, and reports that field", async () => {
+    const store = newStore();
+    const failure = await store.set({ ...sessionOf("alice"), cart: new Set([1]) }).catch((error) => error);
+    expect(failure).to.include({ code: "INVALID_VALUE" });
+    expect(await store.load())
+      .to.include({ user: "alice" })
+      .and.not.to.have.property("cart");
+  });
+
   it("serves a login, a new id and a logout through Express", async () => {
     const store = sessionStore(real.client, { prefix, session });
     const app = express().use(session({ store, secret: "s", resave: false, saveUninitialized: false }));

@@ -76,6 +76,17 @@ describe("withLock (C23)", () => {
       expect(await client.withLock("l", work).catch((error: unknown) => error)).to.equal(own);
     }));
 
+  for (const isWrapped of [false, true])
+    it(`rejects with LOCK_LOST if its function throws the signal's reason${isWrapped ? " as a cause" : ""}`, () =>
+      alone(async (client, cluster) => {
+        const done = client.withLock("l", async ({ signal }) => {
+          block(cluster, 15_000);
+          await until("the loss is known", () => signal.aborted);
+          throw isWrapped ? new Error("aborted", { cause: signal.reason }) : signal.reason;
+        });
+        expect(await done.catch((error: unknown) => error)).to.include({ code: "LOCK_LOST" });
+      }));
+
   it("resolves if the lock has lasted, whoever releases it and whether or not that succeeds", () =>
     alone(async (client, cluster) => {
       expect(await client.withLock("a", () => (block(cluster, 2_000), 1))).to.equal(1);

@@ -181,7 +181,11 @@ export class HeldJob {
       throw new RaftKvError("TOO_LARGE", `it does not fit into a value of ${valueBytes} bytes`);
     } catch (cause) {
       report(
-        new RaftKvError("INVALID_VALUE", `the result of the job ${this.id} is not kept`, { cause }),
+        new RaftKvError(
+          "INVALID_VALUE",
+          `the result of the job ${this.id} is not kept: ${(cause as Error).message}`,
+          { cause },
+        ),
         null,
       );
       return store(encodeJob({ ...done, error: null, extras: { priority, schedule, scheduledAtMs } }));
