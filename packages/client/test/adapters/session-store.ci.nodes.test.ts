@@ -13,6 +13,7 @@ import { realCluster } from "../support/real-cluster.js";
 declare module "express-session" {
   interface SessionData {
     user?: string;
+    cart?: Set<number>;
   }
 }
 
