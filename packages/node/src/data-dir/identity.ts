@@ -15,6 +15,8 @@ import { ConfigurationError } from "../settings/settings.js";
 import type { MemberRecord, NodeRecord } from "./node-record.js";
 
 const FORMAT = 1;
+/** The format until a restored node has founded its cluster. Versions that would skip the jump refuse it (B9). */
+const FORMAT_BEFORE_JUMP = 2;
 
 type OlderMemberRecord = Omit<MemberRecord, "witness"> & { readonly witness?: boolean };
 
@@ -236,7 +238,9 @@ function adoptList(
 }
 
 export function saveRecord(dataDir: string, record: NodeRecord): void {
-  replaceFileDurably(recordPath(dataDir), checkedJson(record));
+  const awaitsJump = record.clusterId === null && record.restored?.jumpsFrom !== undefined;
+  const format = awaitsJump ? FORMAT_BEFORE_JUMP : FORMAT;
+  replaceFileDurably(recordPath(dataDir), checkedJson({ ...record, format }));
 }
 
 function readFields(path: string): ReturnType<typeof parseCheckedJson> {
@@ -254,10 +258,10 @@ function readFields(path: string): ReturnType<typeof parseCheckedJson> {
 /** @throws {DataDirectoryError} if the file is damaged, or a newer version wrote it. */
 export function readRecord(dataDir: string, path = recordPath(dataDir)): NodeRecord {
   const record: Partial<NodeRecord> = readFields(path).fields;
-  if (record.format !== FORMAT) {
+  if (record.format !== FORMAT && record.format !== FORMAT_BEFORE_JUMP) {
     throw new DataDirectoryError(
       "FOREIGN_DATA",
-      `${path} has format ${String(record.format)}, this version reads format ${FORMAT}`,
+      `${path} has format ${String(record.format)}, this version reads up to format ${FORMAT_BEFORE_JUMP}`,
     );
   }
   const { name, serverId, clusterId, members } = record;

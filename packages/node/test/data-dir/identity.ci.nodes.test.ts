@@ -133,7 +133,7 @@ describe("a node's identity and data directory (R25)", () => {
     mkdirSync(dataDir, { recursive: true });
     writeFileSync(join(dataDir, "node.json"), "{");
     expect((await failure(startNode(nodes.option("n1")))).message).to.contain("node.json");
-    writeFileSync(join(dataDir, "node.json"), JSON.stringify({ format: 2 }));
+    writeFileSync(join(dataDir, "node.json"), JSON.stringify({ format: 3 }));
     expect((await failure(startNode(nodes.option("n1")))).message).to.contain("format 2");
   });
 

@@ -63,7 +63,7 @@ describe("A node's identity", () => {
 
   it("refuses a newer format, a removed server, an interrupted repair and an older copy (R25, R27)", () => {
     for (const [change, code] of [
-      [{ format: 2 }, "FOREIGN_DATA"],
+      [{ format: 3 }, "FOREIGN_DATA"],
       [{ removed: true }, "REMOVED"],
       [{ unfinished: true }, "UNFINISHED"],
       [{ olderCopy: "b knows a later term" }, "OLDER_COPY"],

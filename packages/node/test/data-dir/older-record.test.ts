@@ -40,8 +40,8 @@ describe("a node.json of another version (R25)", () => {
   });
 
   it("is refused when its format is newer, and the error names both formats", () => {
-    expect(() => opened({ ...OLDEST, members: [MEMBER], format: 2 }))
-      .to.throw("has format 2, this version reads format 1")
+    expect(() => opened({ ...OLDEST, members: [MEMBER], format: 3 }))
+      .to.throw("has format 3, this version reads up to format 2")
       .with.property("code", "FOREIGN_DATA");
   });
 });
