@@ -102,9 +102,11 @@ export class Release {
         EXIT.refused,
         `the release would delete ${what}, and --max-deletes is ${deletesMax}`,
       );
-    if (yes || kept.length > 0 || changes.some(({ previous, value }) => previous !== null && value !== null))
-      return;
-    const message = `the release would keep no setting, and delete ${what}: check --into, or give --max-deletes ${deleted.length} --yes`;
+    const staying =
+      kept.length + changes.filter(({ previous, value }) => previous !== null && value !== null).length;
+    const inFolders = deleted.filter(({ key }) => Buffer.from(key).includes("/", this.#prefix.length)).length;
+    if (yes || (staying > 0 && inFolders <= staying)) return;
+    const message = `the release would keep ${staying === 0 ? "no setting" : `only ${counted(staying, "setting")}`}, and delete ${what}: check --into, or give --max-deletes ${deleted.length} --yes`;
     throw usageError(message, "NOT_CONFIRMED");
   }
 

@@ -12,9 +12,7 @@ function changeOf(tree: Tree, value: string): string | null {
   if (tree.kind === "string" && tree.json === undefined) {
     if (tree.isPlain === true && DATE_OR_BASE_60.test(value))
       return "as text, not as a date or a number: put it in quotes, and let the program parse it";
-    return isText
-      ? null
-      : "without its quotes, so not as text: let the program convert it, or read it as a variable";
+    return isText ? null : "without its quotes, so not as text: remove the quotes if no text is meant";
   }
   if (!isText) return null;
   if (!("text" in tree)) return "as text, not as a list: remove its control characters";
