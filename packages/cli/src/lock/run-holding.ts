@@ -40,8 +40,6 @@ export async function runHolding(
   const leadMs = Math.min(marginMs / 4, KILL_LEAD_MS);
   /** The earliest `machineMs()` time at which the lock can expire. */
   let expiresAtMs = -Infinity;
-  /** The latest estimate of that time, which a suspend can make earlier. */
-  let estimateMs = Infinity;
   let killTimer: NodeJS.Timeout | undefined;
   let wasStalled = false;
   let hasHandledLoss = false;
@@ -59,10 +57,9 @@ export async function runHolding(
   const moveDeadline = (): void => {
     // A suspend does not bring the deadline forward until the cluster has denied the lock (C33). A lock that is lost
     // sooner than expected leaves the job no more than the margin.
-    if (!hasHandledLoss) estimateMs = machineMs() + lock.remainingMs;
     expiresAtMs = hasHandledLoss
-      ? Math.min(expiresAtMs, estimateMs, machineMs() + marginMs)
-      : Math.max(expiresAtMs, estimateMs);
+      ? Math.min(expiresAtMs, machineMs() + Math.min(lock.msUntilExpiry, marginMs))
+      : Math.max(expiresAtMs, machineMs() + lock.remainingMs);
     child.guardUntil({ untilMs: expiresAtMs - marginMs / 2, killAtMs: expiresAtMs - leadMs });
   };
   const kill = (): void => {

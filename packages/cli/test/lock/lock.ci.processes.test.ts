@@ -58,6 +58,21 @@ describe("raftkv lock", () => {
       expect(await job.ended(), job.output()).to.equal(0);
     });
 
+    it("gives a job no grace once the cluster has denied the lock", async function () {
+      skipFor(this, process.platform === "linux" ? null : "only Linux leaves a suspend out of its clock");
+      // The job would write its file well within the grace period and the margin.
+      const job = onLaptop(
+        "denied",
+        "10m",
+        `trap '' TERM; ${AWAIT_END}; touch $SLEPT; sleep 8; touch $SLEPT.late`,
+      );
+      await job.printed(/held/);
+      await client.revokeLease((await client.getRange({ prefix: "denied/" })).entries[0]?.lease ?? 0);
+      writeFileSync(join(cwd(), "denied.end"), "");
+      expect(await job.ended(), job.output()).to.equal(5);
+      expect(existsSync(join(cwd(), "denied.late"))).to.equal(false);
+    });
+
     it("fails if the job ends at once, and the cluster has given the lock up", async function () {
       skipFor(this, process.platform === "linux" ? null : "only Linux leaves a suspend out of its clock");
       const job = onLaptop("expired", "10m", `${AWAIT_END}; touch $SLEPT`);

@@ -111,7 +111,12 @@ export class Lease {
 
   /** The time for which the cluster is guaranteed to keep the lease without another renewal. */
   get remainingMs(): number {
-    return this.#isRenewing ? Math.max(0, this.#expiresAtMs - this.#clock.now()) : 0;
+    return this.#isRenewing ? this.msUntilExpiry : 0;
+  }
+
+  /** @internal The time until the last renewal runs out, also after a loss. */
+  get msUntilExpiry(): number {
+    return Math.max(0, this.#expiresAtMs - this.#clock.now());
   }
 
   /** Revokes the lease and deletes its keys. */

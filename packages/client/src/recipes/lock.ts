@@ -67,6 +67,11 @@ export class Lock {
     return this.#entry.lease.remainingMs;
   }
 
+  /** @internal */
+  get msUntilExpiry(): number {
+    return this.#entry.lease.msUntilExpiry;
+  }
+
   /**
    * Releases the lock to the next waiter. If it finds the lock lost, it aborts `signal` and warns.
    * @throws {RaftKvError} the errors of `put`. The lock is then released when its lease expires.
