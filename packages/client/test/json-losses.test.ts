@@ -88,6 +88,15 @@ describe("private fields", () => {
         return (this.#count += 1);
       }
     }
+    class Numbered {
+      static #ids = 0;
+      #id = (Numbered.#ids += 1);
+      name = "a";
+      equals(other: Numbered): boolean {
+        return other.#id > 0;
+      }
+    }
+    expect(() => encodeJson(new Numbered(), null)).to.throw("private fields");
     expect(() => encodeJson(new Compiled(), null)).to.throw("private fields");
     expect(encodeJson(new Counted(), null)).to.equal('{"id":1}');
   });

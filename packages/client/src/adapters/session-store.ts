@@ -145,7 +145,7 @@ class Sessions {
     const key = this.#keyOf(id);
     const origin = this.#originOf(session, key);
     const lifetimeMs = this.#lifetimeMsOf(session);
-    const { failure, text } = encodeSound(session);
+    const { failure, text } = encodeAnyway(session);
     const write = put(key, text, { ttlSeconds: toTtlSeconds(lifetimeMs) });
     const { results } = await this.#client
       .txn<string>()
@@ -263,21 +263,16 @@ function decode({ key, value }: KeyValue<string>): SessionData {
 }
 
 /**
- * Leaves out the fields that JSON would change, and returns the error for the first. express-session saves after it has
- * answered, so refusing the whole session would silently drop a login that the user was told of.
+ * Returns the session's JSON even if that changes a value, together with the error. express-session saves after it has
+ * answered, so a refusal would silently drop a login that the user was told of.
  */
-function encodeSound(session: SessionData): { readonly text: string; readonly failure: unknown } {
+function encodeAnyway(session: SessionData): { readonly text: string; readonly failure: Error | null } {
   try {
     return { text: encode(session), failure: null };
-  } catch (failure) {
-    if (METADATA in session) throw failure;
-    const sound = Object.entries(session).filter(([name, value]) => {
-      try {
-        return encodeJson({ [name]: value as unknown }, null) !== "";
-      } catch {
-        return false;
-      }
-    });
-    return { text: encodeJson(Object.fromEntries(sound), null), failure };
+  } catch (error) {
+    const failure = error as Error;
+    // With a cause, the session has no JSON form at all.
+    if (METADATA in session || failure.cause !== undefined) throw failure;
+    return { text: JSON.stringify(session), failure };
   }
 }

@@ -68,11 +68,15 @@ function prototypeOf(value: object): object | null {
  * holds no content.
  */
 function hasPrivateFields(type: object): boolean {
-  const isOfInstance = (source: string): boolean =>
-    /_(?:classPrivateField|_private(?:Get|Set))/.test(source) ||
-    [...source.matchAll(/\bthis\.(#[\w$]+)(?![\w$(])/g)].some(
-      ([, name]) => !source.includes(`static ${name}`),
+  const isOfInstance = (source: string): boolean => {
+    const namesAt = (pattern: RegExp) => [...source.matchAll(pattern)].map(([, name]) => name);
+    const statics = namesAt(/\bstatic\s+(#[\w$]+)/g);
+    const isOwn = (name?: string): boolean => !statics.includes(name);
+    return (
+      /_(?:classPrivateField|_private(?:Get|Set))/.test(source) ||
+      namesAt(/\w\.(#[\w$]+)(?![\w$(])/g).some(isOwn)
     );
+  };
   const has = PRIVATE_FIELDS.get(type) ?? isOfInstance(String(type.constructor));
   PRIVATE_FIELDS.set(type, has);
   return has;

@@ -25,8 +25,8 @@ const BOOLEANS = [
   "exact",
 ];
 
-/** Other libraries have options of these names, which decide whether, when or for how long a write holds. No record has them. */
-const CONDITION = /^(?:if[A-Z]|onlyIf|[nx]x$|dryRun$|expiresIn$|jobId$|runAt$)/;
+/** Other libraries have options of these names, which decide whether or how long a write holds. No record has them. */
+const CONDITION = /^(?:if[A-Z]|onlyIf|[nx]x$|dryRun$|expiresIn$)/;
 
 /** The size limit of `#unrelatedFields`. Field names may come from a program's data, so their number is unbounded. */
 const UNRELATED_FIELDS_MAX = 100;
@@ -77,7 +77,8 @@ export class OptionNames<Options extends object> {
       const isBoolean = this.#acceptedNames.get(name);
       if (isBoolean === true) checkBoolean(call, name, options[name]);
       if (isBoolean !== undefined || hasNoEffect(name, options[name], subject)) continue;
-      if (!isRecordOf(options, subject) || CONDITION.test(name) || this.#isMisspelt(options, name))
+      const isMeant = CONDITION.test(name) || this.#leniency.hints?.has(name) === true;
+      if (!isRecordOf(options, subject) || isMeant || this.#isMisspelt(options, name))
         throw invalid(`${call}() has no option "${name}": ${this.#advice(name, options)}`);
     }
   }
@@ -127,9 +128,7 @@ export function refuseUnknownFields(owner: string, given: object, names: readonl
 function adviceOnForeign(name: string, names: readonly string[]): string | null {
   if (/^(?:namespace|keyPrefix)$/.test(name)) return "client.namespace() gives a client for a prefix";
   if (/^(?:if[A-Z]|[nx]x$|[NX]X$)/.test(name)) return "put the condition in a transaction";
-  const meant = { EX: "ttlSeconds", expiresIn: "ttlSeconds", jobId: "id", tz: "timeZone", pattern: "cron" }[
-    name
-  ];
+  const meant = { EX: "ttlSeconds", expiresIn: "ttlSeconds", tz: "timeZone", pattern: "cron" }[name];
   return meant !== undefined && names.includes(meant) ? `did you mean "${meant}"?` : null;
 }
 

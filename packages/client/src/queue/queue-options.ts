@@ -108,7 +108,10 @@ const JOB_NAMES: NamesOf<JobOptions> = { id: true, delayMs: true, ...JOB_AND_SCH
 const TIME_LIMIT =
   'a job\'s time limit is "timeLimitMs" of work(), whereas "timeoutMs" limits only a request';
 const TIME_HINTS = new Map(["timeout", "timeLimitMs"].map((name) => [name, TIME_LIMIT]));
-const OF_JOBS = { hints: TIME_HINTS };
+const OF_WORKERS = { hints: TIME_HINTS };
+const OF_JOBS = {
+  hints: new Map([...TIME_HINTS, ["jobId", 'did you mean "id"?'], ["runAt", 'give "delayMs"']]),
+};
 
 export const QUEUE_OPTIONS = new OptionNames<QueueOptions<unknown, unknown>>({ schema: true });
 export const JOB_OPTIONS = new OptionNames<JobOptions>(JOB_NAMES, OF_JOBS);
@@ -118,7 +121,7 @@ export const ADD_OPTIONS = new OptionNames<JobOptions & RequestOptions>(
 );
 export const WORKER_OPTIONS = new OptionNames<WorkerOptions>(
   { concurrency: true, ttlSeconds: true, onError: true, timeLimitMs: true, rate: true },
-  OF_JOBS,
+  OF_WORKERS,
 );
 export const SCHEDULE_OPTIONS = new OptionNames<ScheduleOptions & RequestOptions>({
   cron: true,

@@ -129,7 +129,7 @@ export class JsonValues<Input = unknown, Output = Input> {
         refuseRounding(tx.reads.get(Buffer.from(key).toString("latin1")) ?? null);
         const json = encodeJson(value, this.#schema);
         // A value that moves to another key takes its rounded ids along.
-        if (/(?<![\w.])\d{16}/.test(json))
+        if (/(?<![\w."])(?:\d{16}|\d{10,}\.\d)|\de\+/.test(json))
           for (const read of tx.reads.values())
             refuseRounding(read, (number) => json.includes(String(Number(number))));
         tx.put(key, json, this.#withKey(name, fields));
