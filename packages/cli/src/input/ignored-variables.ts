@@ -19,13 +19,15 @@ export function ignoredVariables(env: Context["env"], given: ReadonlyMap<string,
     !isSet(name) && !given.has(name === "CLIENT_DIR" ? "endpoints" : name.toLowerCase().replace("_", "-"));
   return Object.keys(env).flatMap((variable) => {
     const [, head = "", rest = ""] = /^(raft_?kv|[^_]+)_?(.+)/i.exec(variable) ?? [];
-    if (mistakenName(head, ["RAFTKV", "RAFT"]) === null) return [];
+    const value = env[variable]?.trim() ?? "";
+    if (value === "" || mistakenName(head, ["RAFTKV", "RAFT"]) === null) return [];
     const meant = FOR_ENDPOINTS.test(rest) ? "ENDPOINTS" : mistakenName(rest, NAMES);
     if (meant === null || !isOpen(meant) || variable === `RAFTKV_${meant}`) return [];
     const message = `${variable} has no effect: did you mean RAFTKV_${meant}?`;
     const fallsBack = CHOOSE_CLUSTER.includes(meant) && CHOOSE_CLUSTER.every(isOpen);
-    // A variable such as RAFT_HOST may be another program's.
-    if ((fallsBack || meant === "CLUSTER_ID") && head.toUpperCase() !== "RAFT") throw usageError(message);
+    // A variable such as RAFT_HOST may be another program's, and RAFTKV_CLUSTER_IP the user's own.
+    if ((fallsBack || (meant === "CLUSTER_ID" && /^[\da-f]+$/i.test(value))) && head.toUpperCase() !== "RAFT")
+      throw usageError(message);
     return message;
   });
 }

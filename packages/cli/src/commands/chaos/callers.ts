@@ -36,7 +36,7 @@ export class Callers {
   /** The running shells, each with the promise of its exit code. */
   readonly #running = new Map<Child, Promise<number>>();
   #load: Child | null = null;
-  /** Whether the load has passed before the first fault. If so, a run that does not end has hung. It is null until then. */
+  /** Whether the load has passed before the first fault. It is null until then. */
   #isQuick: boolean | null = null;
 
   constructor(context: Context, directory: string) {
@@ -65,7 +65,8 @@ export class Callers {
     const timeOf = (name: string) => statSync(`${path}.${name}`, { throwIfNoEntry: false })?.mtimeMs ?? NaN;
     const sinceMs = Date.now();
     const hasPassed = (): boolean => timeOf("passed") > sinceMs;
-    const endlessMs = isQuick === null ? FIRST_RUN_MS : isQuick ? Infinity : CHECK_LIMIT_MS;
+    // Once a run has succeeded, one that does not end has hung.
+    const endlessMs = isQuick === null ? FIRST_RUN_MS : timeOf("passed") > 0 ? Infinity : CHECK_LIMIT_MS;
     const isEndless = (): boolean => this.#running.has(load) && Date.now() - timeOf("run") > endlessMs;
     const works = await waitUntil(() => hasPassed() || isEndless() || over.aborted, {
       limitMs: isQuick === false ? 2 * CHECK_LIMIT_MS : CHECK_LIMIT_MS,
