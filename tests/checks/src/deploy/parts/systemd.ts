@@ -19,6 +19,13 @@ function mountAt(point: string, folder: string): string {
     echo '${folder} ${point} none bind' >>/etc/fstab; systemctl daemon-reload; mount ${point}`;
 }
 
+/** Returns a script that gives a machine the unit that it would have kept from before 0.6.0. */
+function withOldUnit(name: string): string {
+  return `cd /etc/systemd/system; sed -i -E '/^(ExecStartPre|RestartForceExitStatus)=/d' raftkv@.service
+    printf '[Service]\\nReadWritePaths=-${BACKUP}\\nUMask=0007\\n' >raftkv@${name}.service.d/backup.conf
+    systemctl daemon-reload; systemctl restart raftkv@${name}`;
+}
+
 function steps({ boot, builds, layers }: Ground): Step[] {
   let desk: Machine;
   let servers: [Machine, Machine, Machine];
@@ -188,6 +195,10 @@ function steps({ boot, builds, layers }: Ground): Step[] {
     [
       "the status tells of a share that the old unit holds, and the upgrade step mends the unit",
       async () => {
+        for (const server of servers) {
+          await server.run(withOldUnit(server.name));
+          await desk.eventually("all members serve", isWhole("raftkv"));
+        }
         await moveShare();
         await desk.eventually(
           "the status warns",
