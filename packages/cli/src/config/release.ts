@@ -104,8 +104,12 @@ export class Release {
       );
     const staying =
       kept.length + changes.filter(({ previous, value }) => previous !== null && value !== null).length;
-    const inFolders = deleted.filter(({ key }) => Buffer.from(key).includes("/", this.#prefix.length)).length;
-    if (yes || (staying > 0 && inFolders <= staying)) return;
+    const folderOf = ({ key }: { readonly key: Uint8Array }): string =>
+      idOf(key.subarray(0, Buffer.from(key).indexOf("/", this.#prefix.length) + 1));
+    const ownFolders = new Set([idOf(new Uint8Array()), ...this.#entries.map(folderOf)]);
+    // With such a prefix, the file's own earlier release is among these, and is about as large as the file.
+    const foreign = deleted.filter((change) => !ownFolders.has(folderOf(change))).length;
+    if (yes || (staying > 0 && foreign <= staying / 2)) return;
     const message = `the release would keep ${staying === 0 ? "no setting" : `only ${counted(staying, "setting")}`}, and delete ${what}: check --into, or give --max-deletes ${deleted.length} --yes`;
     throw usageError(message, "NOT_CONFIRMED");
   }

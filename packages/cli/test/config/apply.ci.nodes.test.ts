@@ -85,13 +85,16 @@ describe("raftkv config apply and show", () => {
     expect(await must("config show apps/")).to.equal("K0=1\n");
   });
 
-  it("refuses a release that deletes more settings in folders than it keeps", async () => {
+  it("refuses a release that deletes much in folders that its file lacks", async () => {
     for (const into of ["site/", "site/prod"])
-      await must(`config apply - --format env --into ${into}`, numbered(2));
-    const prune = (count: number) => run("config apply - --format env --prune --into site/", numbered(count));
-    expect((await prune(1)).err).to.match(/would keep only 1 setting, .*\(NOT_CONFIRMED\)/);
-    expect(await client.count({ prefix: "site/" })).to.equal(4);
-    expect(await prune(2)).to.include({ code: 0, err: "" });
+      await must(`config apply - --format env --into ${into}`, numbered(3));
+    const prune = (file: object) =>
+      run("config apply - --format json --prune --into site/", JSON.stringify(file));
+    expect((await prune({ K0: 2, K1: 2, K2: 2, K3: 2 })).err).to.match(
+      /would keep only 3 settings, .*\(NOT_CONFIRMED\)/,
+    );
+    expect(await client.count({ prefix: "site/" })).to.equal(6);
+    expect(await prune({ prod: { K0: 2 } })).to.include({ code: 0, err: "" });
   });
 
   it("refuses exactly the settings that do not come back as they were written, unless --yes is given", async () => {

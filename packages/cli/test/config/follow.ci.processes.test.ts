@@ -48,7 +48,7 @@ describe("raftkv config watch and run", () => {
     };
     const apply = (text: string): Promise<string> =>
       must(
-        `config apply - --format ${text.startsWith("{") ? "json" : "env"} --into shop --prune --yes`,
+        `config apply - --format ${text.startsWith("{") ? "json" : "env"} --into shop --prune --yes --max-deletes 9`,
         text,
       );
     const status = async (more: string) => {

@@ -70,7 +70,7 @@ function prototypeOf(value: object): object | null {
 function hasPrivateFields(type: object): boolean {
   const isOfInstance = (source: string): boolean => {
     const namesAt = (pattern: RegExp) => [...source.matchAll(pattern)].map(([, name]) => name);
-    const statics = namesAt(/\bstatic\s+(#[\w$]+)/g);
+    const statics = namesAt(/\bstatic\s+(?:async\s+|[gs]et\s+|\*\s*)*(#[\w$]+)/g);
     const isOwn = (name?: string): boolean => !statics.includes(name);
     return (
       /_(?:classPrivateField|_private(?:Get|Set))/.test(source) ||

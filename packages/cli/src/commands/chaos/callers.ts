@@ -65,8 +65,11 @@ export class Callers {
     const timeOf = (name: string) => statSync(`${path}.${name}`, { throwIfNoEntry: false })?.mtimeMs ?? NaN;
     const sinceMs = Date.now();
     const hasPassed = (): boolean => timeOf("passed") > sinceMs;
-    // Once a run has succeeded, one that does not end has hung.
-    const endlessMs = isQuick === null ? FIRST_RUN_MS : timeOf("passed") > 0 ? Infinity : CHECK_LIMIT_MS;
+    // Once a run has succeeded within the limit, one that does not end has hung. The file's renaming has set its ctime.
+    const passed = statSync(`${path}.passed`, { throwIfNoEntry: false });
+    const mustEnd =
+      isQuick === true || (passed !== undefined && passed.ctimeMs - passed.mtimeMs < CHECK_LIMIT_MS);
+    const endlessMs = isQuick === null ? FIRST_RUN_MS : mustEnd ? Infinity : CHECK_LIMIT_MS;
     const isEndless = (): boolean => this.#running.has(load) && Date.now() - timeOf("run") > endlessMs;
     const works = await waitUntil(() => hasPassed() || isEndless() || over.aborted, {
       limitMs: isQuick === false ? 2 * CHECK_LIMIT_MS : CHECK_LIMIT_MS,
