@@ -166,7 +166,7 @@ export function applyCommand(parser: Argv, chosen: Chosen): Argv {
         .option("dry-run", flagOption("print the differences, and write nothing"))
         .option("hide-values", flagOption("print only the keys that differ, also on a terminal"))
         .option("show-values", flagOption("print the old and new values, also into a pipe or a file"))
-        .option("yes", flagOption("allow deleting most settings, and values that come back changed"))
+        .option("yes", flagOption("allow large deletions, and values that come back changed"))
         .option("in-steps", flagOption("use several transactions if one is too small"))
         .epilogue(
           "An unchanged file writes nothing. --prune leaves streams, queues and keys that expire alone. The last line " +
