@@ -69,7 +69,7 @@ async function killUnderLoad(cluster: S3BackedCluster, root: Client) {
 }
 
 /** A restore logs these in order. Each gets a wait of its own, because a busy machine needs long for all of them. */
-const STAGES = [/: 0% replayed/, /[5-9]0% replayed/, /revisions go on at/];
+const STAGES = [/: 0% replayed/, /[5-9]0% replayed/, /restored cluster \w+ up to/];
 
 /** Starts a node, kills it after that many stages of its restore, and returns its next process once it has restored. */
 async function restoreWithKillAfter(cluster: S3BackedCluster, name: string, stages: number) {
@@ -125,7 +125,7 @@ describe("the loss of all three disks under load, with TLS, users and an S3 serv
     const ann = await cluster.connect(ANN);
     await expectOnlyLastWritesLost(ann, acknowledged, backedUp);
     await expectUserStreamJobAndBallast(root, ann);
-    // A lock's token is a revision. A restore skips at least 1e10 revisions, up to a multiple of 1e11 (B9).
+    // A lock's token is a revision. A restore jumps far ahead (B9).
     expect(await root.withLock("another job", (lock) => lock.token)).to.be.above(lastLockToken + 1e10);
 
     await until(
