@@ -206,7 +206,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
       "if (survey.obstacle !== null) throw survey.obstacle;",
       "",
     ]),
-    inRecover("R37", "a recovery that starts late repeats revisions", ["jumpsFrom: revision, ", ""]),
+    inRecover("R37", "a recovery that starts late repeats revisions", ["jumpsFrom: revision,", ""]),
     inRecover("R37", "an interrupted recovery forgets its new record", [
       "saveRecord(survey.isDrill ? stagedOf(dataDir) : restoringOf(dataDir), record);",
       "",
