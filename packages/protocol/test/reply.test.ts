@@ -68,6 +68,7 @@ describe("reply frames", () => {
       "MIXED_CLUSTERS",
       "STREAM_TRIMMED",
       "UNDO_CONFLICT",
+      "LOCK_LOST",
     ];
     // APPEND_CONDITION has details of its own.
     const codes = Object.keys(ERRORS).filter(

@@ -134,6 +134,8 @@ describe("a restore from a location (B9)", () => {
       return (JSON.parse(out) as { source: string }).source;
     };
     const red = await putBackedUp("red");
+    // A revision's point is its last entry, which is settled once the next revision is there.
+    await putBackedUp("amber");
     const source = await restoreMember("a", red);
     const blue = await putBackedUp("blue");
     expect(await restoreMember("b", red)).to.equal(source);

@@ -40,7 +40,15 @@ describe("the manual of the client and its streams", () => {
         /^ {2}(?:async |get |\*|async \*)*(?!constructor)([a-z]\w*)(?:<[^(]*>)?\(/gm,
       ),
     );
-    const internal = new Set(["renewed", "notRenewed", "woke", "lose", "releaseAndJudge", "build"]);
+    const internal = new Set([
+      "renewed",
+      "notRenewed",
+      "woke",
+      "lose",
+      "releaseAndJudge",
+      "msUntilExpiry",
+      "build",
+    ]);
     expect(methods.length).to.be.at.least(35);
     expect(methods.filter((name) => !internal.has(name) && !has(name))).to.deep.equal([]);
   });

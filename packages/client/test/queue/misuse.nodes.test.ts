@@ -42,7 +42,8 @@ describe("a queue that is used in a way that cannot work", () => {
     const worker = jobs.work(() => ({ price: Number.NaN }), { onError: (error) => errors.push(error) });
     await until("the job is done", async () => (await jobs.get("a"))?.state === "done");
     await worker.close();
-    expect(errors.map(String).join()).to.match(/^[^,]*the result of the job a is not kept$/);
+    expect(errors).to.have.length(1);
+    expect(String(errors[0])).to.match(/the result of the job a is not kept: .*"price" is NaN/);
   });
 
   it("warns once of postpone() without return", async () => {

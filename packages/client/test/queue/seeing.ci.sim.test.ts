@@ -116,7 +116,7 @@ describe("inspecting and managing a Queue", () => {
         expect(done).to.have.length(2);
         for (const { failures, result } of done)
           expect({ failures, result }).to.deep.equal({ failures: 0, result: undefined });
-        expect(reports).to.deep.equal([
+        expect(reports.map((report) => report.split(":")[0])).to.deep.equal([
           "the result of the job large is not kept",
           "the result of the job map is not kept",
         ]);
