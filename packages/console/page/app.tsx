@@ -1,16 +1,16 @@
 import { useEffect, useRef } from "preact/hooks";
+import { Account } from "./account.js";
 import { Clients } from "./clients.js";
 import { Cluster } from "./cluster/cluster.js";
 import { Keys } from "./keys/keys.js";
 import { Leases } from "./leases.js";
 import { Login } from "./login.js";
 import { Members } from "./members.js";
-import { setTicket, useCall, watchCalls } from "./parts/calls.js";
+import { useCall, watchCalls } from "./parts/calls.js";
 import { Empty } from "./parts/notices.js";
 import { hrefOf, useRoute } from "./parts/route.js";
 import { SessionContext } from "./parts/session.js";
 import type { Session } from "./parts/session.js";
-import { Text } from "./parts/text.js";
 import { Queues } from "./queues/queues.js";
 import { Streams } from "./streams/streams.js";
 
@@ -87,31 +87,6 @@ export function App() {
       </main>
       {trouble !== null && <Outage reason={trouble} others={others} isStale={session !== null} />}
     </>
-  );
-}
-
-function Account({ session: { isReadOnly, node, user } }: { session: Session }) {
-  const logOut = (): void => {
-    setTicket(null);
-    location.reload();
-  };
-  return (
-    <div class="account">
-      {isReadOnly && (
-        <span class="badge" title="Start the node with --console on to allow changes.">
-          read-only
-        </span>
-      )}
-      <span class="cut">
-        {user !== null && (
-          <>
-            <Text bytes={user} /> on{" "}
-          </>
-        )}
-        {node}
-      </span>
-      {user !== null && <button onClick={logOut}>Log out</button>}
-    </div>
   );
 }
 

@@ -1,5 +1,6 @@
-import { call, setTicket, useAction } from "./parts/calls.js";
+import { call, useAction } from "./parts/calls.js";
 import { Problem, onSubmit } from "./parts/notices.js";
+import { setTicket } from "./parts/ticket.js";
 
 export function Login({ hasEnded, onDone }: { hasEnded: boolean; onDone: () => void }) {
   const { error, isBusy, run } = useAction();

@@ -1,7 +1,8 @@
 // Loads the rows of the Keys view. Each call to the node does bounded work, so a page may take several calls.
 import { useEffect, useState } from "preact/hooks";
 import type { Row } from "../../src/calls/key-lists.js";
-import { call, currentTicket, whileMounted } from "../parts/calls.js";
+import { call, whileMounted } from "../parts/calls.js";
+import { currentTicket } from "../parts/ticket.js";
 import type { CallError } from "../parts/calls.js";
 
 /** This many rows fill a large screen. Each row that is a large folder costs the node a seek. */

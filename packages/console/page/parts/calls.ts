@@ -2,12 +2,12 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { ArgumentsOf, ResultOf } from "../../src/call.js";
 import type { CALLS } from "../../src/calls/calls.js";
+import { TICKET, currentTicket } from "./ticket.js";
 
 type Name = keyof typeof CALLS;
 export type Arguments<Of extends Name> = ArgumentsOf<(typeof CALLS)[Of]>;
 export type Result<Of extends Name> = ResultOf<(typeof CALLS)[Of]>;
 
-const TICKET = "raftkv-ticket";
 const TIMEOUT_MS = 30_000;
 /**
  * A slow call is polled less often, so that a page adds little to its node's load. The interval grows by `factor` times
@@ -31,17 +31,6 @@ let onCallEnded = (_name: Name, _isOutage: boolean): unknown => undefined;
 
 export function watchCalls(listener: typeof onCallEnded): void {
   onCallEnded = listener;
-}
-
-/** The login lasts as long as the browser's tab. */
-export function setTicket(ticket: string | null): void {
-  if (ticket === null) sessionStorage.removeItem(TICKET);
-  else sessionStorage.setItem(TICKET, ticket);
-}
-
-/** Loads depend on the ticket, so that a new login replaces the errors of the one that has ended. */
-export function currentTicket(): string | null {
-  return sessionStorage.getItem(TICKET);
 }
 
 /** Calls the page's own node. The path is relative, so that it also works behind a proxy. @throws {CallError} */
