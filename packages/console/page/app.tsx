@@ -1,4 +1,4 @@
-import { useEffect, useRef } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { Account } from "./account.js";
 import { Clients } from "./clients.js";
 import { Cluster } from "./cluster/cluster.js";
@@ -6,7 +6,9 @@ import { Keys } from "./keys/keys.js";
 import { Leases } from "./leases.js";
 import { Login } from "./login.js";
 import { Members } from "./members.js";
-import { useCall, watchCalls } from "./parts/calls.js";
+import { FailedLoads, useCall } from "./parts/calls.js";
+import type { FailedLoad, Result } from "./parts/calls.js";
+import { clock } from "./parts/format.js";
 import { Empty } from "./parts/notices.js";
 import { hrefOf, useRoute } from "./parts/route.js";
 import { SessionContext } from "./parts/session.js";
@@ -15,26 +17,21 @@ import { Queues } from "./queues/queues.js";
 import { Streams } from "./streams/streams.js";
 
 const VIEWS = [
-  { name: "cluster", title: "Cluster", View: Cluster },
+  { name: "cluster", title: "Cluster", View: Cluster, needsNoLeader: true },
   { name: "keys", title: "Keys", View: Keys },
   { name: "streams", title: "Streams", View: Streams },
   { name: "queues", title: "Queues", View: Queues },
   { name: "leases", title: "Leases", View: Leases },
-  { name: "clients", title: "Clients", View: Clients },
+  { name: "clients", title: "Clients", View: Clients, needsNoLeader: true },
   { name: "members", title: "Members", View: Members },
 ];
-/** The session is checked at once whenever another call fails, so its own poll can be rare. */
-const SESSION = { everyMs: 10_000, timeoutMs: 4_000 };
+/** The session's check notices an outage in any view. It may have to wait for the end of a read, which takes 5 s. */
+const SESSION = { everyMs: 2_000, timeoutMs: 7_000 };
 
 export function App() {
   const route = useRoute();
-  const { data, error, reload } = useCall("session", {}, SESSION);
-  const isWell = useRef(false);
-  isWell.current = data?.state === "admitted" && error === null;
-  useEffect(() => {
-    // The session is checked again whenever the outcome of a call contradicts it.
-    watchCalls((name, isOutage) => name !== "session" && isOutage === isWell.current && reload());
-  }, []);
+  const { data, error, loadedMs, reload } = useCall("session", {}, SESSION);
+  const [failedLoads, setFailedLoads] = useState<FailedLoad[]>([]);
   // The view stays in place while the node or the login is gone, so that nothing typed into it is lost.
   const kept = useRef<Session | null>(null);
   if (data?.state === "admitted") kept.current = data;
@@ -47,8 +44,13 @@ export function App() {
   const view = route.view === "" ? VIEWS[0] : VIEWS.find(({ name }) => name === route.view);
   const title = `${view?.title ?? "Not found"} · ${session?.node ?? "raftkv"}`;
   useEffect(() => void (document.title = title), [title]);
-  const trouble =
-    error?.message ?? (data?.state === "noData" ? `This node serves no data: ${data.reason}.` : null);
+  const trouble = error?.message ?? troubleOf(data, failedLoads);
+  const lastWellMs = useRef(Infinity);
+  if (trouble === null) lastWellMs.current = loadedMs;
+  const isServed =
+    view?.needsNoLeader && error === null && data?.state === "admitted" && failedLoads.length === 0;
+  const isStale = trouble !== null && isServed !== true;
+  const sinceMs = Math.min(lastWellMs.current, ...failedLoads.map((load) => load.loadedMs));
   const others = data?.state === "noData" && data.others.length > 0 ? data.others : (session?.others ?? []);
   return (
     <>
@@ -70,45 +72,51 @@ export function App() {
           </>
         )}
       </header>
+      {trouble !== null && <Outage reason={trouble} others={others} sinceMs={isStale ? sinceMs : Infinity} />}
       <main>
         {isStranger && <Login hasEnded={session !== null} onDone={reload} />}
         {session !== null && (
           <SessionContext.Provider value={session} key={session.user}>
-            <div hidden={isStranger} class={trouble === null ? undefined : "stale"}>
+            <div hidden={isStranger} class={isStale ? "stale" : undefined}>
               <h1 class="unseen">{view?.title ?? "Not found"}</h1>
               {view === undefined ? (
                 <Empty>There is no view at this address.</Empty>
               ) : (
-                <view.View params={route.params} />
+                <FailedLoads.Provider value={setFailedLoads}>
+                  <view.View params={route.params} />
+                </FailedLoads.Provider>
               )}
             </div>
           </SessionContext.Provider>
         )}
       </main>
-      {trouble !== null && <Outage reason={trouble} others={others} isStale={session !== null} />}
     </>
   );
 }
 
-function Outage({
-  isStale,
-  others,
-  reason,
-}: {
-  isStale: boolean;
-  others: Session["others"];
-  reason: string;
-}) {
+function troubleOf(session: Result<"session"> | undefined, [failed]: FailedLoad[]): string | null {
+  if (session?.state === "noData") return `This node serves no data: ${session.reason}.`;
+  if (session?.state !== "admitted") return null;
+  return session.hasLeader ? (failed?.error?.message ?? null) : `${session.node} knows no leader.`;
+}
+
+function Outage({ others, reason, sinceMs }: { others: Session["others"]; reason: string; sinceMs: number }) {
   return (
     <aside class="outage" aria-label="Outage">
       <p role="alert">
-        <strong>{reason}</strong> {isStale && "What you see is out of date."} This page keeps trying.
+        <strong>{reason}</strong> {sinceMs < Infinity && `Out of date since ${clock(sinceMs)}.`} This page
+        keeps trying.
       </p>
       {others.length > 0 && (
         <p>
           Open another node:{" "}
           {others.map(({ address, name }) => (
-            <a key={name} class="button" href={`${location.protocol}//${address}/${location.hash}`}>
+            <a
+              key={name}
+              class="button"
+              target="_blank"
+              href={`${location.protocol}//${address}/${location.hash}`}
+            >
               {name}
             </a>
           ))}

@@ -1,7 +1,7 @@
 // Loads the rows of the Keys view. Each call to the node does bounded work, so a page may take several calls.
 import { useEffect, useState } from "preact/hooks";
 import type { Row } from "../../src/calls/key-lists.js";
-import { call, whileMounted } from "../parts/calls.js";
+import { call, useRecovery, whileMounted } from "../parts/calls.js";
 import { currentTicket } from "../parts/ticket.js";
 import type { CallError } from "../parts/calls.js";
 
@@ -40,6 +40,8 @@ export function useListing(place: Place, round: number) {
   const id = JSON.stringify(place);
   const [state, setState] = useState({ id, listing: EMPTY });
   const [counter, setCounter] = useState<((row: Row) => void) | null>(null);
+  const [retries, setRetries] = useState(0);
+  useRecovery(state.id === id ? state.listing.error : null, () => setRetries((count) => count + 1));
   useEffect(
     () =>
       whileMounted(async (signal) => {
@@ -78,7 +80,7 @@ export function useListing(place: Place, round: number) {
           fail(error);
         }
       }),
-    [id, round, currentTicket()],
+    [id, round, retries, currentTicket()],
   );
   return { ...(state.id === id ? state.listing : EMPTY), countAll: (row: Row) => counter?.(row) };
 }

@@ -1,7 +1,9 @@
 // The page's calls to its node, and the hooks that load, poll and change data with them.
-import { useEffect, useRef, useState } from "preact/hooks";
+import { createContext } from "preact";
+import { useContext, useEffect, useRef, useState } from "preact/hooks";
 import type { ArgumentsOf, ResultOf } from "../../src/call.js";
 import type { CALLS } from "../../src/calls/calls.js";
+import { capitalized } from "../../src/capitalized.js";
 import { TICKET, currentTicket } from "./ticket.js";
 
 type Name = keyof typeof CALLS;
@@ -9,6 +11,7 @@ export type Arguments<Of extends Name> = ArgumentsOf<(typeof CALLS)[Of]>;
 export type Result<Of extends Name> = ResultOf<(typeof CALLS)[Of]>;
 
 const TIMEOUT_MS = 30_000;
+const RETRY_MS = 1_000;
 /**
  * A slow call is polled less often, so that a page adds little to its node's load. The interval grows by `factor` times
  * the call's duration, and by at most `pauseMsMax`.
@@ -25,12 +28,11 @@ export class CallError extends Error {
   }
 }
 
-/** These codes say that the node or the login is gone, whereas any other concerns only one call. */
-const OUTAGES = ["NO_ANSWER", "UNAUTHENTICATED", "UNAVAILABLE"];
-let onCallEnded = (_name: Name, _isOutage: boolean): unknown => undefined;
+/** These codes say that the node cannot answer for now, whereas any other concerns only one call. */
+const OUTAGES = ["NO_ANSWER", "UNAVAILABLE", "TIMEOUT", "OVERLOADED"];
 
-export function watchCalls(listener: typeof onCallEnded): void {
-  onCallEnded = listener;
+export function isOutage(error: CallError | null): error is CallError {
+  return error !== null && OUTAGES.includes(error.code);
 }
 
 /** Calls the page's own node. The path is relative, so that it also works behind a proxy. @throws {CallError} */
@@ -48,33 +50,57 @@ export async function call<Of extends Name>(
       method: "POST",
       headers: { "content-type": "application/json", ...(ticket === null ? {} : { [TICKET]: ticket }) },
       body: JSON.stringify(given),
+      // A browser has six connections to a node, and reads that wait for a leader must not hold the session's check up.
+      priority: name === "session" ? "high" : "low",
       signal: AbortSignal.any([AbortSignal.timeout(timeoutMs), ...(signal === null ? [] : [signal])]),
     });
     body = await response.json();
   } catch {
-    if (signal?.aborted !== true) onCallEnded(name, true);
     throw new CallError("NO_ANSWER", "The node that serves this page does not answer.");
   }
-  onCallEnded(name, !response.ok && OUTAGES.includes((body as CallError).code));
   if (response.ok) return body as Result<Of>;
   const { code = "INTERNAL", error = `the node answered with status ${response.status}` } = body as Record<
     string,
     string
   >;
-  throw new CallError(code, `${error.charAt(0).toUpperCase()}${error.slice(1)}.`);
+  throw new CallError(code, `${capitalized(error)}.`);
 }
 
 export interface Loaded<Data> {
   /** The last result for the current arguments. It outlasts an error, unless the error is a denial. */
   readonly data: Data | undefined;
   readonly error: CallError | null;
+  /** When `data` was asked for, or Infinity while there is none. */
+  readonly loadedMs: number;
   readonly reload: () => void;
+}
+
+export type FailedLoad = Pick<Loaded<unknown>, "error" | "loadedMs">;
+
+/** Changes the page's list of loads that an outage has stopped. The bar above the view speaks for all of them. */
+export const FailedLoads = createContext<(change: (all: FailedLoad[]) => FailedLoad[]) => void>(
+  () => undefined,
+);
+
+/** While `error` is an outage, this marks the view as stale, and calls `retry` once for each such error. */
+export function useRecovery(error: CallError | null, retry: () => void, loadedMs = Infinity): void {
+  const report = useContext(FailedLoads);
+  useEffect(() => {
+    if (!isOutage(error)) return undefined;
+    const own = { error, loadedMs };
+    report((all) => [...all, own]);
+    return whileMounted(async (signal) => {
+      signal.onabort = () => report((all) => all.filter((each) => each !== own));
+      await pause(RETRY_MS);
+      if (!signal.aborted) retry();
+    });
+  }, [error]);
 }
 
 /**
  * Runs `load` whenever `identity` changes, and again every `everyMs` while the page is visible. `load` gets its own
- * previous result. An `everyMs` of 0 loads only once. `isCostly` marks a call whose duration is work for the node, so
- * that its polling backs off further.
+ * previous result. An `everyMs` of 0 loads only once, unless an outage stops it. `isCostly` marks a call whose
+ * duration is work for the node, so that its polling backs off further.
  */
 export function useLoad<Data>(
   identity: unknown,
@@ -84,31 +110,36 @@ export function useLoad<Data>(
 ): Loaded<Data> {
   const id = JSON.stringify(identity);
   const [round, setRound] = useState(0);
-  const [state, setState] = useState({
+  const empty = {
     id,
     data: undefined as Data | undefined,
     error: null as CallError | null,
-  });
-  const current = state.id === id ? state : { data: undefined, error: null };
-  const latest = useRef({ load, data: current.data });
-  latest.current = { load, data: current.data };
+    loadedMs: Infinity,
+  };
+  const [state, setState] = useState(empty);
+  const current = state.id === id ? state : empty;
+  const latest = useRef({ load, ...current });
+  latest.current = { load, ...current };
+  const reload = (): void => setRound((count) => count + 1);
+  useRecovery(current.error, reload, current.loadedMs);
   useEffect(
     () =>
       whileMounted(async (signal) => {
         let lastMs = 0;
         do {
           const beganMs = performance.now();
-          let { data } = latest.current;
+          let { data, loadedMs } = latest.current;
           let error: CallError | null = null;
           try {
             data = await latest.current.load(signal, data);
+            loadedMs = Date.now() - (performance.now() - beganMs);
           } catch (thrown) {
             error = thrown as CallError;
             if (error.code === "PERMISSION_DENIED") data = undefined;
           }
           if (signal.aborted) return;
-          setState({ id, data, error });
-          if (everyMs === 0) return;
+          setState({ id, data, error, loadedMs });
+          if (everyMs === 0 || isOutage(error)) return;
           const { factor, pauseMsMax } = isCostly && error === null ? COSTLY : PLAIN;
           // One slow call may only have waited for an election, so it takes two to slow the polling down.
           const tookMs = performance.now() - beganMs;
@@ -118,7 +149,7 @@ export function useLoad<Data>(
       }),
     [id, round, everyMs, currentTicket()],
   );
-  return { data: current.data, error: current.error, reload: () => setRound((count) => count + 1) };
+  return { ...current, reload };
 }
 
 export function useCall<Of extends Name>(

@@ -38,6 +38,10 @@ export function time(ms: number): string {
     : `${local.toISOString().slice(0, 19).replace("T", " ")} ${zone(ms)}`;
 }
 
+export function clock(ms: number): string {
+  return time(ms).slice(11);
+}
+
 export function zone(ms: number): string {
   const westMs = new Date(ms).getTimezoneOffset() * 60_000;
   return (westMs > 0 ? "-" : "+") + new Date(Math.abs(westMs)).toISOString().slice(11, 16);

@@ -1,8 +1,9 @@
 // The components that all views share: error notices, panels, tables, paging links and the confirmation dialog.
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef } from "preact/hooks";
-import { useAction } from "./calls.js";
+import { isOutage, useAction } from "./calls.js";
 import type { CallError, Loaded } from "./calls.js";
+import { clock } from "./format.js";
 import { Escaped } from "./text.js";
 
 const UNKNOWN = ["NO_ANSWER", "OUTCOME_UNKNOWN"];
@@ -24,7 +25,7 @@ export function Empty({ children }: { children: ComponentChildren }) {
   return <p class="empty">{children}</p>;
 }
 
-/** Shows loaded data. While the page's node is down, the bar at the bottom says so, and the data stays as it was. */
+/** Shows loaded data. It stays as it was after an error, which stands above it, or in the page's bar if an outage. */
 export function Await<Data>({
   children,
   of,
@@ -36,8 +37,13 @@ export function Await<Data>({
   if (data === undefined) return error === null ? <Empty>Loading…</Empty> : <Problem error={error} />;
   return (
     <>
+      {error !== null && !isOutage(error) && (
+        <>
+          <Problem error={error} />
+          <p class="notice warn">Out of date since {clock(of.loadedMs)}.</p>
+        </>
+      )}
       {children(data)}
-      <Problem error={error?.code === "NO_ANSWER" ? null : error} />
     </>
   );
 }

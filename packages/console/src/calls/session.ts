@@ -25,6 +25,7 @@ const session = defineCall({
     return {
       state: "admitted" as const,
       node: name,
+      hasLeader: service.leader !== null,
       others: await othersOf(service),
       /** The name is a byte string, or null while users are off. */
       user: users.enabled ? (users.numbered(userNumber)?.name ?? null) : null,
