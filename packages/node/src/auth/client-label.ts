@@ -10,8 +10,17 @@ const NAME_BYTES_MAX = 64;
  * name is dropped, because every restart of a program would otherwise be a new client.
  */
 export function clientLabel(name: string, address: string): string {
+  return withoutPid(processLabel(name, address));
+}
+
+export function withoutPid(label: string): string {
+  return label.replace(/^(\S* raftkv-client)-\d+$/, "$1");
+}
+
+/** Returns the label with the process id, by which a node counts the load. */
+export function processLabel(name: string, address: string): string {
   const bytes = Buffer.alloc(NAME_BYTES_MAX);
-  const { written } = new TextEncoder().encodeInto(name.replace(/^(raftkv-client)-\d+$/, "$1"), bytes);
+  const { written } = new TextEncoder().encodeInto(name, bytes);
   const plain = address.replace(/^::ffff:(?=\d+\.)/, "").replaceAll(" ", "");
   return `${plain} ${bytes.toString("utf8", 0, written)}`;
 }

@@ -26,7 +26,7 @@ import type {
 import { WebSocket } from "ws";
 import { clearTimeout, performance, setTimeout, type Timer } from "@raftkv/protocol/timers";
 import { WORDING } from "@raftkv/protocol/internal";
-import { clientLabel } from "../auth/client-label.js";
+import { clientLabel, processLabel } from "../auth/client-label.js";
 import { loginOfOrigin } from "../auth/login.js";
 import type { Login } from "../auth/login.js";
 import { isDenial } from "../auth/refusals.js";
@@ -463,7 +463,7 @@ export class ClientConnection implements Requester, InboxOwner, ThrottledSocket,
     if (answer.version >= VERSION_OF_SHARED_EVENTS) this.#outbox.shareEvents();
     this.isOld = answer.version < VERSION_OF_WARNINGS;
     this.#isHelloAccepted = true;
-    this.#meter = new Meter(this.#host.ledger, this.label);
+    this.#meter = new Meter(this.#host.ledger, processLabel(hello.clientName, this.login.address));
   }
 
   #sendNow(frame: PackedFrame): void {

@@ -37,6 +37,23 @@ describe("LoadLedger", () => {
     ]);
   });
 
+  it("tells 200 processes with the default name apart, and makes room by forgetting the idle ones", () => {
+    const ledger = new LoadLedger("n1", () => null);
+    const writeAs = (name: string) => meterOf(ledger, name).of(LOGIN).request(WRITE);
+    writeAs("shop");
+    for (let pid = 1; pid <= 5_000; pid++) writeAs(`raftkv-client-${pid}`);
+    expect(ledger.list()).to.have.length(1 + 200 + 1);
+    expect(writesOf(ledger, "raftkv-client")).to.equal(4_800);
+
+    for (let round = 0; round < 8; round++) ledger.tick(round * 10_000);
+    writeAs("raftkv-client-7777");
+    expect(ledger.list().map(({ name }) => name)).to.deep.equal([
+      "shop",
+      "raftkv-client",
+      "raftkv-client-7777",
+    ]);
+  });
+
   it("counts authors beyond 1,000 under the name null, until idle authors are evicted", () => {
     const ledger = new LoadLedger("n1", () => null);
     const [busy, late] = [meterOf(ledger, "busy"), meterOf(ledger, "late")];

@@ -2,11 +2,14 @@
 import { splitLabel } from "@raftkv/fsm";
 import type { UsersView } from "@raftkv/fsm";
 import type { ClientLoad } from "@raftkv/protocol/internal";
+import { withoutPid } from "../../auth/client-label.js";
 import type { Login } from "../../auth/login.js";
 import { shownName } from "../../auth/names.js";
 
 /** Authors beyond this number share a single tally. */
 const AUTHORS_MAX = 1_000;
+/** Further processes with the default name count without their ids, so that short-lived ones crowd nobody out. */
+const PROCESSES_MAX = 200;
 const ROUND_MS = 10_000;
 /** A full ledger forgets the authors that have been idle for this many rounds. */
 const IDLE_ROUNDS = 6;
@@ -48,6 +51,8 @@ export class LoadLedger {
   readonly #member: string;
   readonly #users: () => UsersView | null;
   readonly #tallies = new Map<string, Tally>();
+  /** The keys of the tallies whose names have a process id. */
+  readonly #processes = new Set<string>();
   readonly #overflowTally = new Tally({ user: null, name: null, address: null });
   #roundEndsAtMs = 0;
 
@@ -63,6 +68,10 @@ export class LoadLedger {
     let tally = this.#tallies.get(key);
     if (tally === undefined) {
       if (this.#tallies.size >= AUTHORS_MAX) return this.#overflowTally;
+      if (withoutPid(label) !== label) {
+        if (this.#processes.size >= PROCESSES_MAX) return this.tallyOf(login, withoutPid(label));
+        this.#processes.add(key);
+      }
       const { address, name } = splitLabel(label);
       tally = new Tally({ user: user === null ? null : shownName(user), name, address });
       this.#tallies.set(key, tally);
@@ -75,9 +84,11 @@ export class LoadLedger {
     if (nowMs < this.#roundEndsAtMs) return;
     this.#roundEndsAtMs = nowMs + ROUND_MS;
     this.round += 1;
-    if (this.#tallies.size < AUTHORS_MAX) return;
+    const isFull = this.#tallies.size >= AUTHORS_MAX;
+    if (!isFull && this.#processes.size < PROCESSES_MAX) return;
     for (const [key, { lastRound }] of this.#tallies)
-      if (this.round - lastRound > IDLE_ROUNDS) this.#tallies.delete(key);
+      if (this.round - lastRound > IDLE_ROUNDS && (this.#processes.delete(key) || isFull))
+        this.#tallies.delete(key);
   }
 
   list(): ClientLoad[] {
