@@ -20,6 +20,7 @@ const CHANGES = {
 /** These changes need a machine, a data directory or a password, so the page only shows their commands. */
 const COMMANDS = [
   ["Add a member", "raftkv member add NAME --peer HOST:PORT"],
+  ["Add one to promote here", "raftkv member add NAME --peer HOST:PORT --learner"],
   ["Replace one that has lost its data", "raftkv member replace NAME"],
   ["Remove a member", "raftkv member remove NAME"],
   ["Add a user", "raftkv user add NAME"],
@@ -54,6 +55,11 @@ function MemberList() {
   const { isReadOnly, isRoot } = useSession();
   const loaded = useCall("members", {}, { everyMs: 2_000 });
   const [question, ask] = useState<{ change: keyof typeof CHANGES; name: string } | null>(null);
+  // Only a current answer of the leader says who is alive.
+  const asKnown = (member: Member): Member =>
+    loaded.error === null && member.alive !== null
+      ? member
+      : { ...member, alive: null, leader: false, lag: null };
   const action = (member: Member) => {
     const change = isRoot && !isReadOnly ? changeFor(member) : null;
     return (
@@ -76,13 +82,13 @@ function MemberList() {
               "|number action",
             ]}
           >
-            {members.map((member) => (
+            {members.map(asKnown).map((member) => (
               <tr key={member.name} class="tall">
                 <td class="cut">{member.name}</td>
                 <td>
                   <span class={member.leader ? "badge good" : "badge"}>{roleOf(member)}</span>{" "}
-                  {member.alive === false && member.role !== "unstarted" && (
-                    <span class="badge bad">down</span>
+                  {member.alive !== true && member.role !== "unstarted" && (
+                    <span class="badge bad">{member.alive === null ? "state unknown" : "down"}</span>
                   )}
                 </td>
                 <td class="mono cut wide-only">{member.client}</td>
@@ -114,7 +120,7 @@ function MemberList() {
 
 function roleOf({ alive, leader, role, witness }: Member): string {
   if (role !== "voter") return role === "learner" ? "learner" : "not started";
-  return leader ? "leader" : witness ? "witness" : alive === false ? "voter" : "follower";
+  return leader ? "leader" : witness ? "witness" : alive === true ? "follower" : "voter";
 }
 
 function changeFor({ alive, leader, role, witness }: Member): keyof typeof CHANGES | null {

@@ -1,9 +1,7 @@
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { number, time } from "../parts/format.js";
+import { clock, number } from "../parts/format.js";
 import { Plot, latency } from "./plot.js";
 import type { State } from "./plot.js";
-
-export const KEPT_SECONDS = 600;
 
 /** `columns` are indices into a point, the tuple of one second's figures. A latency has two: median and p99. */
 const CHARTS = [
@@ -61,8 +59,12 @@ function Chart({ columns, cursorSecond, onCursor, state: { marks, points }, titl
     return () => created.close();
   }, []);
   useEffect(() => {
-    const series = columns.map((column) => points.map((point) => point[column] ?? null));
-    plot.current?.show([points.map(([second]) => second), ...series], marks);
+    // The seconds between two points are unknown. A null after the first makes a gap, where a line would join them.
+    const drawn = points.flatMap((point, at) =>
+      (points[at + 1]?.[0] ?? 0) > point[0] + 1 ? [point, [point[0] + 1] as const] : [point],
+    );
+    const series = columns.map((column) => drawn.map((point) => point.at(column) ?? null));
+    plot.current?.show([drawn.map(([second]) => second), ...series], marks);
   }, [points, marks]);
   const hovered = points.find(([second]) => second === cursorSecond);
   const values = columns.map((column) => (hovered ?? points.at(-1))?.[column] ?? null);
@@ -70,7 +72,7 @@ function Chart({ columns, cursorSecond, onCursor, state: { marks, points }, titl
     <section class="panel chart">
       <div class="chart-head">
         <h2>{title}</h2>
-        <span class="grow cut muted">{hovered && time(hovered[0] * 1000).slice(11)}</span>
+        <span class="grow cut muted">{hovered && clock(hovered[0] * 1000)}</span>
         {values.map((value, at) => (
           <span key={at} class={isLatency ? `reading series-${at}` : "reading"}>
             {isLatency && <span class="muted">{LATENCIES[at]} </span>}

@@ -1,9 +1,11 @@
 // The Cluster view: a verdict on the cluster's health, its members, the charts, and the latest events.
+import { capitalized } from "../../src/capitalized.js";
 import { call, useLoad } from "../parts/calls.js";
-import { duration, number, size, time } from "../parts/format.js";
+import { clock, duration, number, size, time } from "../parts/format.js";
 import { Await, Command, Empty, Facts, Panel } from "../parts/notices.js";
 import { Escaped } from "../parts/text.js";
-import { Charts, KEPT_SECONDS } from "./charts.js";
+import { Charts } from "./charts.js";
+import { merged } from "./merged.js";
 import { MemberTable } from "./member-table.js";
 import type { State } from "./plot.js";
 
@@ -15,25 +17,24 @@ const SIGNS = { good: "✓", warn: "!", bad: "✕" };
 export function Cluster() {
   const loaded = useLoad("cluster", load, POLL_MS);
   const isCurrent = loaded.error === null;
-  return <Await of={loaded}>{(state) => <Overview state={isCurrent ? state : outdated(state)} />}</Await>;
+  return (
+    <Await of={loaded}>
+      {(state) => <Overview state={isCurrent ? state : outdated(state)} isCurrent={isCurrent} />}
+    </Await>
+  );
 }
 
 /** Replaces the verdict after a failed poll, so that a stale one is not the page's headline. */
 function outdated(state: State): State {
-  const detail = `These figures are from ${time(state.stampMs).slice(11)}.`;
+  const detail = `These figures are from ${clock(state.stampMs)}.`;
   return { ...state, level: "warn", text: "The state of the cluster is unknown.", detail };
 }
 
-/** The node sends only the chart points that are new or corrected. They replace the tail of the previous points. */
 async function load(signal: AbortSignal, previous: State | undefined): Promise<State> {
-  const next = await call("cluster", { since: previous?.stampMs ?? 0 }, signal, TIMEOUT_MS);
-  const from = next.points[0]?.[0] ?? Infinity;
-  const oldest = next.stampMs / 1000 - KEPT_SECONDS;
-  const kept = previous?.points.filter(([second]) => second >= oldest && second < from) ?? [];
-  return { ...next, points: [...kept, ...next.points] };
+  return merged(previous, await call("cluster", { since: previous?.stampMs ?? 0 }, signal, TIMEOUT_MS));
 }
 
-function Overview({ state }: { state: State }) {
+function Overview({ isCurrent, state }: { state: State; isCurrent: boolean }) {
   const { backup, detail, findings, level, marks, store, text } = state;
   return (
     <div class="cluster">
@@ -45,7 +46,7 @@ function Overview({ state }: { state: State }) {
         <p class="muted">{detail}</p>
       </div>
       <div class="cluster-main stack">
-        <MemberTable state={state} />
+        <MemberTable state={state} isCurrent={isCurrent} />
         <Charts state={state} />
       </div>
       <div class="cluster-side stack">
@@ -69,7 +70,7 @@ function Findings({ findings }: Pick<State, "findings">) {
     <section class="panel findings" aria-label="What to do">
       {findings.map(({ about, advice, level, reason, title }) => (
         <div key={title} class={`finding ${level}`}>
-          <h2>{about === null ? title.charAt(0).toUpperCase() + title.slice(1) : title}</h2>
+          <h2>{about === null ? capitalized(title) : title}</h2>
           <p>
             <WithCommands text={reason} />
           </p>
@@ -138,7 +139,7 @@ function Events({ marks }: Pick<State, "marks">) {
     <ol class="events">
       {marks.slice(0, EVENTS_SHOWN).map(({ kind, second, text }, at) => (
         <li key={at} class={kind}>
-          <time class="muted">{time(second * 1000).slice(11)}</time>
+          <time class="muted">{clock(second * 1000)}</time>
           <span>{text}</span>
         </li>
       ))}

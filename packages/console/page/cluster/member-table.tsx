@@ -15,25 +15,29 @@ const NO_FIGURES = {
   answered: "",
 };
 
-export function MemberTable({ state }: { state: State }) {
+export function MemberTable({ isCurrent, state }: { state: State; isCurrent: boolean }) {
   return (
     <section class="panel cluster-members" aria-label="Members">
       <Table headings={["Member", "Role", "State", ...FIGURES.map((name) => `${name}|number`)]}>
         {state.members.map((member) => (
-          <Row key={member.name} member={member} state={state} />
+          <Row key={member.name} member={member} state={state} isCurrent={isCurrent} />
         ))}
       </Table>
     </section>
   );
 }
 
-function Row({ member, state }: { member: Member; state: State }) {
+function Row({ isCurrent, member, state }: { member: Member; state: State; isCurrent: boolean }) {
   const { client, isWitness, name, role } = member;
   const finding = state.findings.find(({ about }) => about?.name === name);
   const cells = figuresOf(member, state.stampMs);
-  // A member that is down follows nobody, so it is shown with its role in the configuration.
+  // A member that is down or silent may follow nobody, so it is shown with its role in the configuration.
   const shownRole =
-    role === "follower" && member.state === "down" ? "voter" : role === "unstarted" ? "new" : role;
+    role === "follower" && ["down", "late"].includes(member.state)
+      ? "voter"
+      : role === "unstarted"
+        ? "new"
+        : role;
   return (
     <tr>
       <td>
@@ -48,7 +52,11 @@ function Row({ member, state }: { member: Member; state: State }) {
         {isWitness && role !== "leader" ? "witness" : shownRole}
       </td>
       <td>
-        <span class={`badge ${finding?.level ?? "good"}`}>{finding?.about?.word ?? "up"}</span>
+        {isCurrent ? (
+          <span class={`badge ${finding?.level ?? "good"}`}>{finding?.about?.word ?? "up"}</span>
+        ) : (
+          "unknown"
+        )}
       </td>
       {cells.map((cell, at) => (
         <td key={at} class="number" data-label={FIGURES[at]}>

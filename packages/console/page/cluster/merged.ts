@@ -1,0 +1,35 @@
+import type { State } from "./plot.js";
+
+const KEPT_SECONDS = 600;
+/** The estimate of a member's clock may move one of its marks by this much. */
+const DRIFT_SECONDS = 2;
+
+/**
+ * Adds the node's new and corrected points and marks to those that the page has. A member's samples die with it, so a
+ * second before the last start counts only if it adds requests. A second without a point is unknown.
+ */
+export function merged(previous: State | undefined, next: State): State {
+  const isAnyLost = next.members.some(({ figures, role }) => figures === null && role !== "unstarted");
+  const lastStart = next.marks.find(({ kind }) => kind === "start")?.second ?? 0;
+  const knownFrom = previous === undefined && isAnyLost ? Infinity : lastStart;
+  const points = new Map(previous?.points.map((point) => [point[0], point]));
+  for (const point of next.points) {
+    const [second, writes, reads] = point;
+    const [, drawnWrites = 0, drawnReads = 0] = points.get(second) ?? [];
+    if (second >= knownFrom || writes + reads > drawnWrites + drawnReads) points.set(second, point);
+  }
+  const forgotten = (previous?.marks ?? []).filter(
+    (old) =>
+      !next.marks.some(
+        ({ second, text }) => text === old.text && Math.abs(second - old.second) <= DRIFT_SECONDS,
+      ),
+  );
+  const oldest = next.stampMs / 1000 - KEPT_SECONDS;
+  return {
+    ...next,
+    points: [...points.values()].filter(([second]) => second >= oldest).sort(([a], [b]) => a - b),
+    marks: [...next.marks, ...forgotten]
+      .filter(({ second }) => second >= oldest)
+      .sort((a, b) => b.second - a.second),
+  };
+}

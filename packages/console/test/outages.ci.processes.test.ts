@@ -1,0 +1,154 @@
+import { until } from "@raftkv/kit";
+import type { Client } from "@raftkv/client";
+import { expect } from "chai";
+import { describeInBrowser, expectAccessible, openPage, startConsole, urlOf } from "./support/browser.js";
+import type { Page } from "./support/browser.js";
+
+const SINCE = /Out of date since \d\d:\d\d:\d\d/;
+/** Each view's address, and a text that it shows once `fill` has run for that round. */
+const VIEWS = {
+  "#/cluster": () => "The cluster is healthy.",
+  "#/keys?key=motd": (round: number) => `motd-${round}`,
+  "#/streams": (round: number) => `stream-${round}`,
+  "#/streams?name=log": (round: number) => `record-${round}`,
+  "#/queues?name=mail&state=waiting": (round: number) => `job-${round}`,
+  "#/leases": (round: number) => `candidate-${round}`,
+  "#/clients": (round: number) => `program-${round}`,
+  "#/members": () => "follower",
+};
+
+const see = (page: Page, text: string | RegExp): Promise<void> => page.getByText(text).first().waitFor();
+const bar = (page: Page) => page.getByLabel("Outage");
+
+async function fill(client: Client, round: number): Promise<void> {
+  await client.put("motd", `motd-${round}`);
+  for (const name of ["log", `stream-${round}`])
+    await client.stream(name).append([{ body: `record-${round}` }]);
+  await client.queue("mail").add(`job-${round}`);
+  const lease = await client.lease({ ttlSeconds: 600 });
+  await client.put(`vote/${lease.id.toString(16)}`, `candidate-${round}`, { lease });
+}
+
+describeInBrowser("the console in an outage", () => {
+  it("says so at the top of every view, and recovers without a reload", async () => {
+    const cluster = await startConsole({ nodes: 3 });
+    const first = (await cluster.settled()).name;
+    const own = first === "n1" ? "n2" : "n1";
+    const others = cluster.names.filter((name) => name !== own);
+    const views = await Promise.all(
+      Object.entries(VIEWS).map(async ([view, textOf]) => {
+        const page = await openPage(urlOf(cluster, view, own));
+        await page.evaluate("window.isFirstLoad = true");
+        return { page, textOf, view };
+      }),
+    );
+    const pageOf = (view: keyof typeof VIEWS): Page => views.find((each) => each.view === view)?.page as Page;
+    const inEachView = (check: (view: (typeof views)[number]) => Promise<void>) =>
+      Promise.all(views.map(check));
+    const expectFresh = async (round: number): Promise<void> => {
+      await fill(await cluster.connect({ clientName: `program-${round}` }), round);
+      await inEachView(async ({ page, textOf }) => {
+        await see(page, textOf(round));
+        await page.locator(".outage, .stale, [role=alert]").first().waitFor({ state: "detached" });
+      });
+      await see(pageOf("#/streams?name=log"), /^live$/);
+    };
+    const expectOutage = (reason: string, stillServed: string[]) =>
+      inEachView(async ({ page, view }) => {
+        await bar(page).getByText(reason).waitFor();
+        if (!stillServed.includes(view)) await bar(page).getByText(SINCE).waitFor();
+        const [above, below] = [await bar(page).boundingBox(), await page.locator("main").boundingBox()];
+        expect(above?.y, `the bar of ${view}`).to.be.below(below?.y ?? 0);
+        await page.getByText(/^live$|is healthy/).waitFor({ state: "hidden" });
+        if (view === "#/members")
+          await page
+            .getByText(/^(follower|leader)$/)
+            .first()
+            .waitFor({ state: "hidden" });
+      });
+    await expectFresh(1);
+
+    await cluster.kill(own);
+    await expectOutage("The node that serves this page does not answer.", []);
+    await cluster.start(own);
+    await expectFresh(2);
+
+    // The others elect a new leader, so the views of the data are rightly fresh again.
+    await cluster.kill(first);
+    await see(pageOf("#/cluster"), `The cluster is serving, but ${first} is down.`);
+    await pageOf("#/members")
+      .getByRole("row", { name: `${first} voter down` })
+      .waitFor();
+
+    for (const name of others) if (name !== first) await cluster.kill(name);
+    await expectOutage(`${own} knows no leader.`, ["#/cluster", "#/clients"]);
+    await see(pageOf("#/cluster"), "The cluster has no majority.");
+    await see(pageOf("#/clients"), `The clients of ${others.join(", ")} are missing`);
+    await expectAccessible(pageOf("#/members"));
+    await cluster.start(...others);
+    await expectFresh(3);
+    await inEachView(
+      async ({ page }) => void expect(await page.evaluate("window.isFirstLoad")).to.equal(true),
+    );
+  });
+
+  it("loads a folder that was opened while the node was down @long", async () => {
+    const cluster = await startConsole();
+    await (await cluster.connect()).put("folder/key", "its value");
+    const page = await openPage(urlOf(cluster, "#/keys"));
+    await see(page, "folder/");
+    await cluster.kill("n1");
+    await page.getByRole("link", { name: "folder/" }).first().click();
+    await see(page, "NO_ANSWER");
+    await cluster.start("n1");
+    await see(page, "its value");
+  });
+
+  it("names the lost majority although many reads wait for a leader @long", async () => {
+    const cluster = await startConsole({ nodes: 3 });
+    const client = await cluster.connect();
+    for (let at = 0; at < 20; at += 1) await client.queue(`queue-${at}`).add(at);
+    const page = await openPage(urlOf(cluster, "#/queues"));
+    await see(page, "queue-9");
+    for (const name of ["n2", "n3"]) await cluster.kill(name);
+    await page.waitForResponse((response) => response.url().endsWith("queueStatus") && !response.ok());
+    for (let checks = 0; checks < 2; checks += 1) await page.waitForResponse("**/api/session");
+    expect(await bar(page).innerText())
+      .to.contain("n1 knows no leader.")
+      .and.to.match(SINCE);
+  });
+
+  it("keeps the load and events of its restarted node, whose load a new page shows as unknown @long", async () => {
+    const cluster = await startConsole({ nodes: 3 });
+    const { name } = await cluster.settled();
+    const client = await cluster.connect({ endpoints: [cluster.endpoint(name)] });
+    const page = await openPage(urlOf(cluster, "", name));
+    const readingAt = async (each: Page, x: number): Promise<string> => {
+      const chart = each.locator(".chart").first();
+      await chart.locator(".u-over").hover({ position: { x, y: 20 } });
+      return (await chart.locator(".chart-head").innerText()).replace(/\s+/g, " ");
+    };
+    const curveOf = async (each: Page): Promise<string[]> => {
+      const { width = 0 } = (await each.locator(".u-over").first().boundingBox()) ?? {};
+      const readings = [];
+      for (let x = width - 1; x > width / 2; x -= width / 90) readings.push(await readingAt(each, x));
+      return readings;
+    };
+    await until("a write is drawn", async () => {
+      await client.put("key", "");
+      return /^[1-9]/.test(await page.locator(".chart strong").first().innerText());
+    });
+    await client.close();
+    const loaded = (await curveOf(page)).findLast((reading) => /:\d\d [1-9]\d*$/.test(reading)) ?? "";
+    expect(loaded).to.not.equal("");
+    await cluster.kill(name);
+    await see(page, "The state of the cluster is unknown.");
+    await cluster.start(name);
+    await see(page, "The cluster is healthy.");
+    expect(await curveOf(page)).to.include(loaded);
+    expect(await page.getByText(`${name} started`).count(), "both starts").to.equal(2);
+    const later = await openPage(urlOf(cluster, "", name));
+    await see(later, "The cluster is healthy.");
+    expect(await curveOf(later)).to.not.include(loaded.replace(/\d+$/, "0"));
+  });
+});
