@@ -10,7 +10,7 @@ type Quota = Result<"holders">["quotas"][number];
 const KINDS = ["connections", "sessions", "watches", "leases", "streams"] as const;
 const HOLDER_HEADINGS = [
   "Holder",
-  "Connections|number count",
+  "Connections|number fixed",
   "Sessions|number count wide-only",
   "Watches|number count",
   "Leases|number count",

@@ -1,6 +1,7 @@
+import { Stamp } from "./keys/past.js";
 import { call, useCall, useLoad } from "./parts/calls.js";
 import type { Result } from "./parts/calls.js";
-import { duration, number } from "./parts/format.js";
+import { counted, duration, number } from "./parts/format.js";
 import { Await, Command, Empty, Pager, Panel, Table } from "./parts/notices.js";
 import { countIn, hrefOf } from "./parts/route.js";
 import type { Params } from "./parts/route.js";
@@ -28,21 +29,15 @@ export function Leases({ params }: { params: Params }) {
             <>
               {page.locks.length === 0 ? (
                 <Empty>
-                  {isRoot
-                    ? "No lock is held, and no election has a candidate."
-                    : "There is no lock or election that you may read."}{" "}
+                  {from > 0
+                    ? "There are no further locks or elections."
+                    : isRoot
+                      ? "No lock is held, and no election has a candidate."
+                      : "There is no lock or election that you may read."}{" "}
                   To hold a lock: <Command>raftkv lock backup -- sleep 60</Command>
                 </Empty>
               ) : (
-                <Table
-                  headings={[
-                    "Name",
-                    "Place|narrow",
-                    "Value",
-                    "Token|number narrow wide-only",
-                    "Lease|number narrow",
-                  ]}
-                >
+                <Table headings={["Name", "Who|half", "Token|number token wide-only", "Lease|number narrow"]}>
                   {page.locks.map((lock) => (
                     <Line key={lock.name} {...lock} />
                   ))}
@@ -61,7 +56,7 @@ export function Leases({ params }: { params: Params }) {
           {({ next, rows }) => (
             <>
               {rows.length === 0 ? (
-                <Empty>There are no leases.</Empty>
+                <Empty>There are no {params["from"] !== undefined && "further "}leases.</Empty>
               ) : (
                 <Table
                   headings={[
@@ -86,7 +81,7 @@ export function Leases({ params }: { params: Params }) {
                         {hasMore && <span class="muted">and more</span>}
                       </td>
                       <td class="number muted wide-only">{duration(ttlMs)}</td>
-                      <td class="number">{remainingMs === null ? "" : duration(remainingMs)}</td>
+                      <td class="number">{remainingMs === null ? "unknown" : duration(remainingMs)}</td>
                     </tr>
                   ))}
                 </Table>
@@ -107,10 +102,11 @@ async function firstLocks(from: number, signal: AbortSignal): Promise<Result<"lo
 }
 
 /** Shows the holders and the waiters of one lock or election. */
-function Line({ isComplete, length, line, name }: Result<"locks">["locks"][number]) {
+function Line({ holders, isComplete, line, name, waiters }: Result<"locks">["locks"][number]) {
+  const length = holders + waiters;
   return (
     <>
-      {line.map(({ id, key, lease, place, token, value }, at) => (
+      {line.map(({ bytes, id, key, lease, place, sharing, stamp, token, value }, at) => (
         <tr key={key} class={at === 0 ? undefined : "continued"}>
           <td class="mono">
             {at === 0 && (
@@ -118,12 +114,19 @@ function Line({ isComplete, length, line, name }: Result<"locks">["locks"][numbe
                 <Text bytes={name} />
               </a>
             )}
+            {at === 0 && isComplete && length > 1 && (
+              <span class="stamp muted">
+                {counted(holders, "holder")}, {counted(waiters, "waiter")}
+              </span>
+            )}
           </td>
           <td>
-            {isComplete ? <span class={place === "waits" ? "badge" : "badge good"}>{place}</span> : "unknown"}
-          </td>
-          <td class="mono cut">
-            <Text bytes={value} />
+            {isComplete ? <span class={place === "waits" ? "badge" : "badge good"}>{place}</span> : "unknown"}{" "}
+            {sharing}
+            <span class="mono">
+              <Text bytes={value} of={bytes} />
+            </span>
+            {stamp !== null && <Stamp of={stamp} />}
           </td>
           <td class="number muted wide-only">{token}</td>
           <td class="number">
@@ -134,7 +137,7 @@ function Line({ isComplete, length, line, name }: Result<"locks">["locks"][numbe
       {length > line.length && (
         <tr class="continued">
           <td />
-          <td class="muted" colSpan={2}>
+          <td class="muted">
             and {isComplete ? "" : "at least "}
             {number(length - line.length)} more
           </td>

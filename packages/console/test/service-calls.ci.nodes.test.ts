@@ -81,8 +81,7 @@ describe("the console's calls for streams", () => {
     const { client, call } = await setUp();
     await addLaggingConsumer(client, "events");
     await addLaggingConsumer(client, "others");
-    const { stream } = await call("records", NEWEST_PAGE);
-    const findConsumers = () => call("findConsumers", { stream: stream?.id ?? 0, prefix: "", from: "" });
+    const findConsumers = () => call("findConsumers", { name: "events", prefix: "", from: "" });
     const consoleLag = () => call("lag", { name: "events", key: "events-position" });
     const clientLag = () => client.stream("events").lag("events-position");
     expect((await findConsumers()).keys).to.deep.equal(["events-position"]);
@@ -280,10 +279,11 @@ describe("the console's calls for members, locks and leases", () => {
     const { locks } = await call("locks", { from: 0 });
     expect(locks.map(({ line }) => line.map(({ place }) => place[0]).join(""))).to.deep.equal([
       "hw",
-      "h".repeat(12).padEnd(20, "w"),
+      "h".repeat(10).padEnd(20, "w"),
       "hhww",
       "lw",
     ]);
+    expect(locks[1]).to.include({ holders: 12, waiters: 13 });
   });
 
   it("lists a lock's holder and waiters in order of arrival, and pages through many locks", async () => {

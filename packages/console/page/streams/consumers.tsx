@@ -1,6 +1,6 @@
 import { useRef, useState } from "preact/hooks";
 import { fromText } from "../parts/bytes.js";
-import { call, useCall, useLoad } from "../parts/calls.js";
+import { call, isOutage, useCall, useLoad } from "../parts/calls.js";
 import type { Result } from "../parts/calls.js";
 import { counted, duration, number } from "../parts/format.js";
 import { Empty, Panel, Problem, Table, onSubmit } from "../parts/notices.js";
@@ -9,38 +9,39 @@ import { Text } from "../parts/text.js";
 
 /** A consumer may keep its position under any key, so the page has to search. It stops at these limits. */
 const LIMIT = { searchedUnasked: 20_000, bytesUnasked: 16 * 1024 * 1024, consumers: 25 };
+const NOTHING = { keys: [] as string[], searched: 0, isComplete: undefined as boolean | undefined };
+const POLL_MS = 3_000;
 
 export function Consumers({ id, name }: { name: string; id: number | null }) {
   const [prefix, setPrefix] = useState<string | null>(null);
-  const [{ keys, searched }, setFound] = useState({ keys: [] as string[], searched: 0 });
+  const [progress, setProgress] = useState(NOTHING);
   // The id is unknown for a moment whenever another page of records loads, which is no reason to search again.
   const known = useRef(id);
   const stream = (known.current = id ?? known.current);
-  const {
-    data: isComplete,
-    error,
-    reload,
-  } = useLoad<boolean>([stream, prefix], async (signal) => {
-    let found = { keys: [] as string[], searched: 0 };
+  const find = async (signal: AbortSignal): Promise<typeof NOTHING> => {
+    let found = NOTHING;
     let bytes = 0;
-    if (stream === null) return true;
+    if (stream === null) return found;
     for (let from: string | null = ""; from !== null;) {
       if (
         found.keys.length >= LIMIT.consumers ||
         (prefix === null && (found.searched >= LIMIT.searchedUnasked || bytes >= LIMIT.bytesUnasked))
       )
-        return false;
+        return { ...found, isComplete: false };
       const step: Result<"findConsumers"> = await call(
         "findConsumers",
-        { stream, prefix: prefix ?? "", from },
+        { name, prefix: prefix ?? "", from },
         signal,
       );
-      found = { keys: [...found.keys, ...step.keys], searched: found.searched + step.searched };
-      setFound(found);
+      found = { ...found, keys: [...found.keys, ...step.keys], searched: found.searched + step.searched };
+      setProgress(found);
       [from, bytes] = [step.next, bytes + step.bytes];
     }
-    return true;
-  });
+    return { ...found, isComplete: true };
+  };
+  // The search is repeated to find consumers that start later, unless it reads all keys.
+  const { data, error, reload } = useLoad([stream, prefix], find, prefix === "" ? 0 : POLL_MS, true);
+  const { isComplete, keys, searched } = data ?? progress;
   if (stream === null) return null;
   const search = onSubmit((fields) => {
     setPrefix(fromText(fields["prefix"] ?? ""));
@@ -48,6 +49,7 @@ export function Consumers({ id, name }: { name: string; id: number | null }) {
   });
   return (
     <Panel title="Consumers">
+      <Problem error={isOutage(error) ? null : error} />
       {keys.length > 0 ? (
         <Table
           headings={[
@@ -82,13 +84,12 @@ export function Consumers({ id, name }: { name: string; id: number | null }) {
           </form>
         </>
       )}
-      <Problem error={error} />
     </Panel>
   );
 }
 
 function Consumer({ name, position }: { name: string; position: string }) {
-  const { data: lag } = useCall("lag", { name, key: position }, { everyMs: 3_000, isCostly: true });
+  const { data: lag } = useCall("lag", { name, key: position }, { everyMs: POLL_MS, isCostly: true });
   return (
     <tr>
       <td class="mono cut">
@@ -97,7 +98,12 @@ function Consumer({ name, position }: { name: string; position: string }) {
         </a>
       </td>
       <td class="number muted wide-only">{lag?.next}</td>
-      <td class="number">{lag === null ? "gone" : lag && number(lag.records)}</td>
+      <td class="number">
+        {lag === null ? "gone" : lag && number(lag.records)}
+        {lag && lag.trimmed > 0 && (
+          <span class="stamp muted">{number(lag.trimmed)} more were trimmed unread</span>
+        )}
+      </td>
       <td class="number">{lag && duration(lag.waitingMs)}</td>
     </tr>
   );

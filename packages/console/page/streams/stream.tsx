@@ -31,7 +31,7 @@ export function Stream({ name, params }: { name: string; params: Params }) {
   );
   const toggle = stream !== null && stream.next > 0 && (
     <>
-      {before === 0 && <span class="badge good">live</span>}
+      {before === 0 && loaded.error === null && <span class="badge good live">live</span>}
       <a class="button" href={hrefOf("streams", before === 0 ? here : { name })}>
         {before === 0 ? "Pause" : "Follow"}
       </a>

@@ -40,7 +40,7 @@ function StreamList({ params: { after = "", prefix = "" } }: { params: Params })
     <Panel title="Streams" actions={filter}>
       <Await of={loaded}>
         {({ more, streams }) =>
-          streams.length === 0 ? (
+          streams.length === 0 && after === "" ? (
             <Empty>
               No stream {isRoot ? "" : "that you may read "}was found. To create one:{" "}
               <Command>echo hello | raftkv stream append events</Command>

@@ -1,19 +1,21 @@
 import { holdersIn, mustWaitBehind, valueFor } from "@raftkv/client/internal";
 import type { Contender } from "@raftkv/client/internal";
 import { DUE_MARKS_FROM, HANDLES_FROM } from "@raftkv/fsm";
-import { leaseTimeToLiveRequest, prefixRange } from "@raftkv/protocol";
+import { leaseTimeToLiveRequest, prefixRange, singleKey } from "@raftkv/protocol";
 import type { LeaseTimeToLiveReply } from "@raftkv/protocol";
 import type { KeyValue } from "@raftkv/store";
 import { byteString, defineCall } from "../call.js";
 import type { View } from "../console-user.js";
+import { stampOf } from "./past.js";
 
 const PAGE = 25;
 const KEYS_SHOWN = 4;
 /** A user may be allowed only some of a lease's keys, so more are read than shown. */
 const KEYS_READ = 100;
 const MARKS_PER_CALL = 2_000;
-const LINE = { shown: 20, max: 1_000 };
-const VALUE_BYTES = 120;
+/** A line shows this many holders, and as many waiters. */
+const LINE = { shown: 10, max: 1_000 };
+const VALUE_BYTES = 500;
 const LEADER_TIMEOUT_MS = 1_000;
 /** The key of a holder or a waiter is the lock's name, a slash and the lease's id in hex. etcd's locks look the same. */
 const LOCK_KEY = /^([^]+)\/0*([1-9a-f][0-9a-f]*)$/;
@@ -55,7 +57,7 @@ const leases = defineCall({
   },
 });
 
-/** Lists the locks and elections in which the leases from the number `from` on take part. */
+/** Lists the locks and elections whose oldest lease has the number `from` or a later one, so each is on one page. */
 const locks = defineCall({
   kind: "read",
   takes: { from: "count" },
@@ -63,8 +65,13 @@ const locks = defineCall({
     user.read("login", async (view) => {
       const { names, next } = await lockNames(view, from);
       const lines = [];
-      for (const name of [...names].sort()) lines.push(await lineOf(view, name));
-      return { locks: lines.filter(({ line }) => line.length > 0), next };
+      for (const name of [...names].sort()) {
+        const { contenders, isComplete } = await contendersOf(view, name);
+        const oldest = Math.min(...contenders.map(({ lease }) => lease));
+        if (oldest >= from && oldest < (next ?? Infinity))
+          lines.push({ name, isComplete, ...(await lineOf(view, contenders)) });
+      }
+      return { locks: lines, next };
     }),
 });
 
@@ -95,11 +102,8 @@ async function lockNames(
   return { names, next: null };
 }
 
-/**
- * Returns a lock's "line": its holders or its leader first, and then its waiters. If the prefix has too many keys, the
- * holder may be missing.
- */
-async function lineOf(view: View, name: string) {
+/** Returns a lock's entries in their order of arrival. If the prefix has too many keys, the holder may be missing. */
+async function contendersOf(view: View, name: string) {
   const { entries, more } = await view.store.range({
     range: rangeOfLock(name),
     limit: LINE.max,
@@ -109,18 +113,42 @@ async function lineOf(view: View, name: string) {
   const contenders = entries
     .filter((entry) => lockNameOf(view, entry) === name)
     .sort((one, other) => one.createRevision - other.createRevision);
+  return { contenders, isComplete: !more };
+}
+
+/** Returns a lock's "line": its first holders or its leader, and then its first waiters. It also counts both. */
+async function lineOf({ machine, store, viewer }: View, contenders: readonly KeyValue[]) {
+  const valueOf = (key: Uint8Array) => store.get(key)?.value ?? Buffer.alloc(0);
   const ahead: Contender[] = [];
-  const line = contenders.slice(0, LINE.shown).map(({ createRevision, key, lease }) => {
-    const bytes = view.store.get(key)?.value.subarray(0, VALUE_BYTES) ?? Buffer.alloc(0);
-    const [value, holders] = [byteString(bytes), holdersIn(bytes)];
-    // A lock's entry says only how many holders it allows, and a candidate's has the value that it campaigns with.
-    const head = value === valueFor(holders) ? "holds" : "leads";
-    const place = mustWaitBehind(ahead, holders) ? "waits" : head;
+  for (const { createRevision, key } of contenders) {
+    const holders = holdersIn(valueOf(key).subarray(0, VALUE_BYTES));
+    if (mustWaitBehind(ahead, holders)) break;
     ahead.push({ key, createRevision, holders });
-    const id = String(view.machine.leaseIdOf(lease));
-    return { key: byteString(key), lease, id, token: createRevision, value, place };
-  });
-  return { name, line, length: contenders.length, isComplete: !more };
+  }
+  const [holding, waiting] = [contenders.slice(0, ahead.length), contenders.slice(ahead.length)];
+  const line = [];
+  for (const entry of [...holding.slice(0, LINE.shown), ...waiting.slice(0, LINE.shown)]) {
+    const { createRevision: token, key, lease } = entry;
+    const bytes = valueOf(key);
+    const start = bytes.subarray(0, VALUE_BYTES);
+    const [value, holders] = [byteString(start), holdersIn(start)];
+    // A lock's entry says only how many holders it allows, and a candidate's has the value that it campaigns with.
+    const isLock = value === valueFor(holders);
+    const query = { range: singleKey(key), fromRevision: 0, toRevision: 0, limit: 1, isDeleted: false };
+    const [written] = (await machine.past.history(query, viewer)).revisions;
+    line.push({
+      key: byteString(key),
+      lease,
+      id: String(machine.leaseIdOf(lease)),
+      token,
+      place: waiting.includes(entry) ? "waits" : isLock ? "holds" : "leads",
+      value: isLock ? "" : value,
+      bytes: isLock ? 0 : bytes.length,
+      sharing: holders === 1 ? null : holders === Infinity ? "as a reader" : `as one of up to ${holders}`,
+      stamp: written === undefined ? null : stampOf(written),
+    });
+  }
+  return { line, holders: holding.length, waiters: waiting.length };
 }
 
 function lockNameOf({ machine }: View, { key, lease }: Pick<KeyValue, "key" | "lease">): string | null {

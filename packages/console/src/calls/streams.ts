@@ -15,8 +15,10 @@ const PREVIEW_BYTES = 200;
 const CHUNKS_BYTES = 2 * 1024 * 1024;
 /** A consumer's position is a short JSON object with this beginning, or a number (docs/reference/streams.md). */
 const POSITION = { start: /^(?:\{"next":|\s*\d+\s*$)/, bytesMax: 512 };
-/** How many earlier versions `streamOfPosition` reads. It is small, because every counter looks like a position. */
+/** How many earlier versions `positionWithStream` reads. It is small, because every counter looks like a position. */
 const REWINDS_MAX = 3;
+
+type Position = NonNullable<ReturnType<typeof positionIn>>;
 
 interface StreamRecord extends StreamRecordBytes {
   readonly seq: number;
@@ -88,16 +90,19 @@ const record = defineCall({
 /** Takes one step in the search for a stream's consumers. A consumer may keep its position under any key. */
 const findConsumers = defineCall({
   kind: "read",
-  takes: { stream: "count", prefix: "place", from: "place" },
-  run: (user, { from, prefix, stream }) =>
-    user.read("login", async (view) => {
+  takes: { name: "key", prefix: "place", from: "place" },
+  run: (user, { from, name, prefix }) =>
+    user.read(chunkRange(name), async (view) => {
       const scan = new Scan(view, { prefix, from, batch: 256, withValues: true });
+      const isOurs = testOfPositions(view, name);
       const keys: string[] = [];
       let searched = 0;
       for await (const entries of scan.batches()) {
         searched += entries.length;
-        for (const entry of entries)
-          if (streamOfPosition(view, entry) === stream) keys.push(byteString(entry.key));
+        for (const entry of entries) {
+          const position = positionWithStream(view, entry);
+          if (position !== null && (await isOurs(position))) keys.push(byteString(entry.key));
+        }
       }
       return { keys, searched, bytes: scan.bytes, next: scan.cursor };
     }),
@@ -123,7 +128,8 @@ const lag = defineCall({
       }
       const oldest = await recordAt(view, name, Math.max(next, stream.first));
       const waitingMs = oldest === null ? 0 : Math.max(0, Date.now() - oldest.timestampMs);
-      return { next, records: Math.max(0, stream.next - next), waitingMs };
+      const trimmed = Math.max(0, stream.first - next);
+      return { next, records: Math.max(0, stream.next - next - trimmed), trimmed, waitingMs };
     });
   },
 });
@@ -172,20 +178,37 @@ function positionIn(entry: KeyValue | null) {
 }
 
 /**
- * Returns the id of the stream whose consumer keeps its position in this key, or null. A position that was rewound by
+ * Returns the position in this key that has a stream's id, or null. A position that was rewound by
  * hand is a bare number without that id, so the key's earlier versions are read.
  */
-function streamOfPosition({ store }: View, latest: KeyValue): number | null {
+function positionWithStream({ store }: View, latest: KeyValue): Position | null {
   let entry: KeyValue | null = latest;
   for (let rewinds = 0; entry !== null; rewinds += 1) {
     const position = positionIn(entry);
     if (position === null) return null;
-    if (position.stream !== null) return position.stream;
+    if (position.stream !== null) return position;
     const revision: number = entry.modRevision - 1;
     if (rewinds === REWINDS_MAX || entry.version === 1 || revision < store.compactionFloor) break;
     entry = store.get(entry.key, { revision });
   }
   return null;
+}
+
+/**
+ * Returns a test of whether a position is for the stream of this name. A stream that is made anew gets another id, so a
+ * deleted stream's position counts if the history has its last record under this name.
+ */
+function testOfPositions({ machine, store }: View, name: Uint8Array) {
+  const currentId = machine.streams.info(name)?.id ?? 0;
+  const all = { prefix: Buffer.alloc(0), after: null, limit: Infinity };
+  return async ({ kv: { modRevision: revision }, next, stream, timestampMs }: Position): Promise<boolean> => {
+    if (stream === currentId) return true;
+    if ((stream ?? 0) > currentId || revision < store.compactionFloor) return false;
+    const range = { start: chunkRange(name).start, end: chunkKey(name, next) };
+    const [chunk] = (await store.range({ range, revision, order: "descending", limit: 1 })).entries;
+    if (chunk === undefined || decodeChunk(chunk.value).timestampMs !== timestampMs) return false;
+    return machine.streams.list(all).streams.every(({ id }) => id !== stream);
+  };
 }
 
 export const STREAM_CALLS = { streams, records, record, findConsumers, lag };
