@@ -1,21 +1,28 @@
 // The administrative changes to a queue: pause, retry, promote, remove and purge. A job's "entry" is its key under
 // `due`, and a "plain" name is an entry's name before a priority or mark is added. layout.ts describes all keys.
 import { RaftKvError } from "@raftkv/protocol";
+import type { Compare } from "@raftkv/protocol";
 import type { KeyValue } from "../model/key-value.js";
 import { compare, del, get, put } from "../model/operations.js";
 import type { Operation } from "../model/operations.js";
-import { txn } from "../model/txn.js";
+import { toOperation, txn } from "../model/txn.js";
 import type { Txn } from "../model/txn.js";
-import type { RequestOptions } from "../options/options.js";
+import type { GetOptions, RequestOptions } from "../options/options.js";
 import { Claims } from "./claims.js";
 import { refreshWithin } from "./clock.js";
 import { found, pages, prefixed } from "./context.js";
-import type { QueueContext } from "./context.js";
+import type { QueueContext, QueueReader } from "./context.js";
 import { timeOf } from "./inspect.js";
 import { dataOf } from "./job-info.js";
 import { damagedJob, decodeJob, dueMsOf, encodeJob, entryOf } from "./layout.js";
-import type { Entry, Layout, StoredJob } from "./layout.js";
+import type { Layout, StoredJob } from "./layout.js";
 import { nameAfter, nameInLine } from "./lines.js";
+import type { NamingClock } from "./lines.js";
+
+/** What it takes to work out the change of a job. The console implements it on a node's store. */
+export interface JobSource extends QueueReader {
+  readonly clock: NamingClock;
+}
 
 /** The number of operations that it takes to remove one job, with the compare and the nested transaction. */
 const REMOVAL_OPERATIONS = 8;
@@ -70,41 +77,63 @@ async function retriesOf(
   dead: readonly KeyValue<string>[],
   revision: number,
   options: RequestOptions,
-): Promise<Txn[]> {
-  const { clock, layout } = context;
-  const jobs = await Promise.all(
-    dead.map(async (kv) => {
-      const id = kv.key.slice(layout.dead.length);
-      const job = decodeJob(kv.value);
-      const data = await dataOf(context, id, job, { ...options, revision });
-      return data === undefined ? [] : [{ id, job, kv }];
-    }),
-  );
-  await refreshWithin(clock, options);
-  return jobs.flat().map(({ id, job, kv }) =>
-    txn()
-      .if(compare(kv.key).modRevision.equals(kv.modRevision))
-      .then(...revival(layout, id, job, nameAfter(clock, 0, job.extras))),
-  );
+): Promise<Operation[]> {
+  await refreshWithin(context.clock, options);
+  const retries = await Promise.all(dead.map((kv) => retryOf(context, kv, { ...options, revision })));
+  return retries.filter((retry) => retry !== null);
 }
 
-/** Gives a dead job all its attempts again, in a new entry whose plain name is `plain`. */
-export function revival(layout: Layout, id: string, stored: StoredJob, plain: string): Operation[] {
+/** Returns the transaction that gives a dead job all its attempts again, or null if the job's data is damaged. */
+export async function retryOf(
+  source: JobSource,
+  dead: KeyValue<string>,
+  options: GetOptions,
+): Promise<Operation | null> {
+  const id = dead.key.slice(source.layout.dead.length);
+  const stored = decodeJob(dead.value);
+  if ((await dataOf(source, id, stored, options)) === undefined) return null;
   const extras = { ...stored.extras, stack: undefined };
   const job = { ...stored, id, failed: 0, crashes: 0, error: null, diedAtMs: null, extras };
-  return [del(layout.dead + id), ...placement(layout, job, plain)];
+  return unlessChanged(dead, [del(dead.key), ...placement(source, job)]);
 }
 
-/** Moves a delayed job to a new entry whose plain name is `plain`. */
-export function promotion(layout: Layout, { name, value }: Entry, plain: string): Operation[] {
-  const job = decodeJob(value);
-  const moved = placement(layout, { ...job, id: job.id ?? name }, plain);
-  return [del(layout.due + name), del(layout.delay + name), ...moved];
+/**
+ * Returns the next step of a promotion (see `promoteJob`): the transaction that blocks the entry `kv`, or else the one
+ * that moves it. `delay` is the entry's key under `delay`, and the claims must be read no earlier than that.
+ */
+export function promotionStep(
+  source: JobSource,
+  { delay, kv, name }: { name: string; kv: KeyValue; delay: KeyValue | null },
+  blockTtl = BLOCK_TTL,
+): { isMove: boolean; step: Operation } {
+  const blockKey = source.layout.delay + name;
+  // Workers ignore a key under `delay` that is older than the entry's version, so such a key is written again.
+  if (delay === null || delay.modRevision < kv.modRevision)
+    return { isMove: false, step: unlessChanged(kv, [put(blockKey, "", blockTtl)]) };
+  const job = decodeJob(kv.value);
+  const move = [del(kv.key), del(blockKey), ...placement(source, { ...job, id: job.id ?? name })];
+  const isBlocked = compare(blockKey).createRevision.equals(delay.createRevision);
+  return { isMove: true, step: unlessChanged(kv, move, isBlocked) };
 }
 
-function placement({ due, job }: Layout, stored: StoredJob & { id: string }, plain: string): Operation[] {
-  const name = nameInLine(plain, stored.extras);
-  return [put(job + stored.id, name), put(due + name, encodeJob(stored))];
+/** Returns a nested transaction that applies the operations only if `kv` is still at the revision that was read. */
+export function unlessChanged(
+  kv: KeyValue,
+  operations: readonly Operation[],
+  ...others: Compare[]
+): Operation {
+  const isUnchanged = compare(kv.key).modRevision.equals(kv.modRevision);
+  return toOperation(
+    txn()
+      .if(isUnchanged, ...others)
+      .then(...operations),
+  );
+}
+
+/** Puts a job into a new entry, which is due now. */
+function placement({ clock, layout }: JobSource, stored: StoredJob & { id: string }): Operation[] {
+  const name = nameInLine(nameAfter(clock, 0, stored.extras), stored.extras);
+  return [put(layout.job + stored.id, name), put(layout.due + name, encodeJob(stored))];
 }
 
 /**
@@ -118,7 +147,7 @@ export async function promoteJob(
   id: string,
   options: RequestOptions,
 ): Promise<boolean> {
-  const { client, clock, layout } = context;
+  const { client, layout } = context;
   // The key of step 1, once this call has written it. Every `break` gives up, and the key is then deleted again.
   let ownBlockKey: string | null = null;
   for (;;) {
@@ -130,21 +159,15 @@ export async function promoteJob(
     if ((job.id ?? name) !== id) break;
     if (job.isDamaged === true) throw damagedJob(id);
     const entry = entryOf(name, kv);
-    const blockKey = layout.delay + name;
-    const ifUnchanged = client.txn().if(compare(kv.key).modRevision.equals(kv.modRevision));
-    // Workers ignore a key under `delay` that is older than the entry's version, so such a key is written again.
-    if (delay === null || delay.modRevision < kv.modRevision) {
+    const { isMove, step } = promotionStep(context, { name, kv, delay });
+    if (isMove) {
+      if ((await Claims.read(context, options)).holderOf(entry.version) !== null) break;
+      if ((await commitEach(context, [step], options)) > 0) return true;
+    } else {
       if (dueMsOf(name) <= (await timeOf(context, options))) break;
-      await ifUnchanged.then(put(blockKey, "", BLOCK_TTL)).commit(options);
-      ownBlockKey = blockKey;
-      continue;
+      await commitEach(context, [step], options);
+      ownBlockKey = layout.delay + name;
     }
-    if ((await Claims.read(context, options)).holderOf(entry.version) !== null) break;
-    const { succeeded } = await ifUnchanged
-      .if(compare(blockKey).createRevision.equals(delay.createRevision))
-      .then(...promotion(layout, entry, nameAfter(clock, 0, job.extras)))
-      .commit(options);
-    if (succeeded) return true;
   }
   if (ownBlockKey !== null) await deleteKey(context, ownBlockKey, options);
   return false;
@@ -274,7 +297,11 @@ export function removal(
 }
 
 /** Commits independent transactions together, and returns the number of those that succeeded. */
-async function commitEach({ client }: QueueContext, all: readonly Txn[], options: RequestOptions) {
+async function commitEach(
+  { client }: QueueContext,
+  all: readonly (Operation | Txn)[],
+  options: RequestOptions,
+) {
   const { results } = await client
     .txn()
     .then(...all)

@@ -5,22 +5,21 @@ import {
   Claims,
   JOB_DEFAULTS,
   PRIORITIES,
-  compare,
   del,
   jobWrites,
   pageOf,
   parsed,
   pauseIgnored,
-  promotion,
+  promotionStep,
   put,
   readJob,
   removal,
-  revival,
+  retryOf,
+  unlessChanged,
 } from "@raftkv/client/internal";
-import type { JobInfo } from "@raftkv/client/internal";
-import { Layout, decodeJob, entryName, entryOf } from "@raftkv/client/queue-layout";
-import { TTL_MS_MAX, singleKey } from "@raftkv/protocol";
-import type { Compare, TxnOp } from "@raftkv/protocol";
+import type { JobInfo, Operation } from "@raftkv/client/internal";
+import { Layout, decodeJob, entryName } from "@raftkv/client/queue-layout";
+import { TTL_MS_MAX } from "@raftkv/protocol";
 import { setImmediate } from "@raftkv/protocol/timers";
 import { byteString, defineCall } from "../../call.js";
 import { Refusal } from "../../replies.js";
@@ -41,8 +40,10 @@ const CHANGE = { ...QUEUE_NAME, action: "text", state: "text", revision: "count"
 const HOLD = { ttlSeconds: 5 };
 
 /** The transaction that changes a job, "damaged" if the job cannot run again, or null if there is nothing to do. */
-type Change = TxnOp | "damaged" | null;
-type StoredKey = NonNullable<ReturnType<StoredQueue["get"]>>;
+type Change = Operation | "damaged" | null;
+
+/** A retried or promoted job gets the due time 0, which is due by every worker's clock. */
+const DUE_AT_ONCE = { isFresh: false, nameAt, nameAfter: () => nameAt(0) };
 
 let lastOrder = 0;
 
@@ -81,7 +82,7 @@ const changeJobs = defineCall({
       for (const job of page.jobs) {
         // A retry parses the job's data, and a page of large jobs would hold up the node's heartbeats.
         if (job.data === undefined) await new Promise((resolve) => setImmediate(() => resolve(null)));
-        pageChanges.push(changeOf(queue, job, given, holds));
+        pageChanges.push(await changeOf(queue, job, given, holds));
       }
       return { changes: pageChanges, next: page.next };
     });
@@ -109,7 +110,7 @@ const addJob = defineCall({
         "the data has a number that JavaScript cannot hold exactly: write it as a string",
       );
     // This write changes nothing, but brings the time of an idle cluster's last entry up to date.
-    await commitEach(user, [del(new Layout(given.name.toString(), given.namespace.toString()).job).op]);
+    await commitEach(user, [del(new Layout(given.name.toString(), given.namespace.toString()).job)]);
     const { id, writes } = await readQueue(user, given, ({ layout, loggedMs }) => {
       // This node's clock may be wrong, and the time of the last entry is too early, so it counts as a stale reading (C15).
       const clock = { isFresh: false, nameAt, nameAfter: (ms: number) => nameAt(loggedMs + ms) };
@@ -126,10 +127,7 @@ const addJob = defineCall({
       };
       return Promise.resolve(jobWrites({ clock, layout, limits: () => user.service.limits }, job));
     });
-    await commitEach(
-      user,
-      writes.map(({ op }) => op),
-    );
+    await commitEach(user, writes);
     return { id: byteString(Buffer.from(id)) };
   },
 });
@@ -144,7 +142,7 @@ const setPause = defineCall({
       if (given.isPaused > 0 && outdatedWorkers > 0) throw Refusal.of(pauseIgnored(outdatedWorkers));
       return queue.layout.paused;
     });
-    await commitEach(user, [given.isPaused > 0 ? put(key, "").op : del(key).op]);
+    await commitEach(user, [given.isPaused > 0 ? put(key, "") : del(key)]);
     return {};
   },
 });
@@ -154,7 +152,7 @@ const unschedule = defineCall({
   takes: { ...QUEUE_NAME, schedule: "key" },
   async run(user, given) {
     const prefix = await readQueue(user, given, ({ layout }) => Promise.resolve(layout.cron));
-    await commitEach(user, [del(prefix + given.schedule.toString()).op]);
+    await commitEach(user, [del(prefix + given.schedule.toString())]);
     return {};
   },
 });
@@ -163,12 +161,12 @@ const unschedule = defineCall({
  * Returns the transaction that applies an action to a job, or null if the action does not apply or the job is newer
  * than `revision`. A promotion that still needs a hold adds it to `holds`, and returns null.
  */
-function changeOf(
+async function changeOf(
   queue: StoredQueue,
   { id, state }: Pick<JobInfo, "id" | "state">,
   { action, revision }: { readonly action: string; readonly revision: number },
-  holds: TxnOp[],
-): Change {
+  holds: Operation[],
+): Promise<Change> {
   const { layout } = queue;
   // A job's entry name is looked up under `job`, or else is the id itself. A dead job has no entry.
   const name = state === "dead" ? "" : (queue.get(layout.job + id)?.text() ?? id);
@@ -179,47 +177,14 @@ function changeOf(
   if (kv === null || kv.modRevision > revision) return null;
   if (action === "remove")
     return unlessChanged(kv, state === "done" ? [del(kv.key)] : removal(layout, id, name));
-  if (action === "promote" && state === "delayed") return promotionOf(queue, name, kv, holds);
-  if (action === "retry" && state === "dead") return retryOf(queue, id, kv);
-  return null;
-}
-
-function promotionOf(queue: StoredQueue, name: string, kv: StoredKey, holds: TxnOp[]): Change {
+  const source = { ...queue, clock: DUE_AT_ONCE };
+  if (action === "retry" && state === "dead") return (await retryOf(source, kv, {})) ?? "damaged";
+  if (action !== "promote" || state !== "delayed") return null;
   if (decodeJob(kv.value).isDamaged === true) return "damaged";
-  const holdKey = queue.layout.delay + name;
-  const hold = queue.get(holdKey);
-  // Workers ignore a hold that is older than the entry's version.
-  if (hold === null || hold.modRevision < kv.modRevision) {
-    holds.push(unlessChanged(kv, [put(holdKey, "", HOLD)]));
-    return null;
-  }
-  const isHeld = compare(hold.key).createRevision.equals(hold.createRevision);
-  // The time 0 is due by every worker's clock.
-  return unlessChanged(kv, promotion(queue.layout, entryOf(name, kv), nameAt(0)), isHeld);
-}
-
-function retryOf(queue: StoredQueue, id: string, kv: StoredKey): Change {
-  const storedJob = decodeJob(kv.value);
-  const data = storedJob.data.length > 0 ? storedJob.data : queue.get(queue.layout.payload + id)?.value;
-  if (parsed(data) === undefined) return "damaged";
-  return unlessChanged(kv, revival(queue.layout, id, storedJob, nameAt(0)));
-}
-
-/** Returns a transaction that applies the operations only if `kv` is still at the revision that was read. */
-function unlessChanged(
-  kv: StoredKey,
-  operations: readonly { readonly op: TxnOp }[],
-  ...otherCompares: Compare[]
-): TxnOp {
-  return {
-    kind: "txn",
-    compares: [
-      { range: singleKey(Buffer.from(kv.key)), target: "mod", relation: "=", operand: kv.modRevision },
-      ...otherCompares,
-    ],
-    then: operations.map(({ op }) => op),
-    else: [],
-  };
+  const { isMove, step } = promotionStep(source, { name, kv, delay: queue.get(layout.delay + name) }, HOLD);
+  if (isMove) return step;
+  holds.push(step);
+  return null;
 }
 
 /**
@@ -229,9 +194,9 @@ function unlessChanged(
 async function readWithHolds<T>(
   user: ConsoleUser,
   given: Parameters<typeof readQueue>[1],
-  read: (queue: StoredQueue, holds: TxnOp[]) => Promise<T>,
+  read: (queue: StoredQueue, holds: Operation[]) => Promise<T>,
 ): Promise<T> {
-  let holds: TxnOp[] = [];
+  let holds: Operation[] = [];
   const firstResult = await readQueue(user, given, (queue) => {
     // The node may run a read again, and only the holds of its last run count.
     holds = [];
@@ -262,7 +227,8 @@ function nameAt(dueMs: number): string {
 }
 
 /** Commits operations together, and returns the number of nested transactions among them that succeeded. */
-async function commitEach(user: ConsoleUser, then: readonly TxnOp[]): Promise<number> {
+async function commitEach(user: ConsoleUser, all: readonly Operation[]): Promise<number> {
+  const then = all.map(({ op }) => op);
   const { results } = await user.write({ kind: "txn", compares: [], then, else: [] }, "txn");
   return results.filter((result) => result.kind === "txn" && result.succeeded).length;
 }
