@@ -8,10 +8,10 @@ import { lacksChanges, readHistory, runUndo, tooEarly } from "@raftkv/client/int
 import { QUEUES_PREFIX } from "@raftkv/client/queue-layout";
 import { AHEAD_MS_MAX, agoMsOf, lastMsOf, meansYesterday, momentOf } from "@raftkv/node/internal/moment";
 import { prefixRange, singleKey } from "@raftkv/protocol";
-import type { RevisionSummary, UndoQuery } from "@raftkv/protocol";
+import type { HistoryPage, HistoryQuery, RevisionSummary, UndoQuery } from "@raftkv/protocol";
 import { byteString, defineCall } from "../call.js";
 import { Refusal } from "../replies.js";
-import type { ConsoleUser } from "../console-user.js";
+import type { ConsoleUser, View } from "../console-user.js";
 
 export interface Skipped {
   readonly key: string;
@@ -28,6 +28,14 @@ export function stampOf({ author, isTimeApproximate, timeMs }: RevisionSummary) 
   return { author, isTimeApproximate, timeMs };
 }
 
+/** Reads a page from the first part of the query's range that the user may read. The next page continues after it. */
+async function readableHistory({ machine, rights, viewer }: View, query: HistoryQuery): Promise<HistoryPage> {
+  const range = rights.readable.firstPartOf(query.range);
+  if (range === null) return { floor: 0, revision: query.toRevision, revisions: [], next: null };
+  const page = await machine.past.history({ ...query, range }, viewer);
+  return { ...page, next: page.next ?? range.end };
+}
+
 /** Lists the newest revisions up to `revision` that deleted keys under a prefix which are still deleted. */
 const deletions = defineCall({
   kind: "read",
@@ -37,7 +45,7 @@ const deletions = defineCall({
     // The internal keys of queues are hidden, unless the user has opened a queue's own folder.
     const filter = { by: null, isFolded: !prefix.includes(QUEUES_PREFIX) };
     const { hasFolded = false, revisions } = await readHistory(
-      (query) => user.read(range, ({ machine, viewer }) => machine.past.history(query, viewer)),
+      (query) => user.read("login", (view) => readableHistory(view, query)),
       { range, fromRevision: 0, toRevision: revision, limit: DELETIONS_PAGE + 1, isDeleted: true, filter },
     );
     const rows = revisions.slice(0, DELETIONS_PAGE).map((summary) => ({
