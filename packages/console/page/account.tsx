@@ -1,12 +1,24 @@
+import { useState } from "preact/hooks";
+import { drafts, hasTyped, keepDraftsOf } from "./keys/drafts.js";
+import { Confirm } from "./parts/notices.js";
 import type { Session } from "./parts/session.js";
 import { Text } from "./parts/text.js";
-import { setTicket } from "./parts/ticket.js";
+import { currentTicket, dropEndedTicket, markLogOut } from "./parts/ticket.js";
+
+/** The reload leaves nothing of the user's in the page. The drafts go first, or the browser would offer to stay. */
+function followLogOut(): void {
+  if (!dropEndedTicket()) return;
+  drafts.clear();
+  location.reload();
+}
+
+dropEndedTicket();
+for (const event of ["storage", "pageshow"]) addEventListener(event, followLogOut);
 
 export function Account({ session: { isReadOnly, node, user } }: { session: Session }) {
-  const logOut = (): void => {
-    setTicket(null);
-    location.reload();
-  };
+  const [isAsking, ask] = useState(false);
+  const logOut = async (): Promise<void> => (markLogOut(), followLogOut());
+  keepDraftsOf(user);
   return (
     <div class="account">
       {isReadOnly && (
@@ -22,7 +34,19 @@ export function Account({ session: { isReadOnly, node, user } }: { session: Sess
         )}
         {node}
       </span>
-      {user !== null && <button onClick={logOut}>Log out</button>}
+      {/* A login by certificate has no ticket, and only the browser can end it. */}
+      {user !== null && currentTicket() !== null && (
+        <button onClick={() => (hasTyped() ? ask(true) : void logOut())}>Log out</button>
+      )}
+      {isAsking && (
+        <Confirm
+          title="Discard what you have not saved?"
+          verb="Discard and log out"
+          isDangerous
+          act={logOut}
+          onClose={() => ask(false)}
+        />
+      )}
     </div>
   );
 }

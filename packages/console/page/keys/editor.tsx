@@ -1,65 +1,31 @@
 // The forms that edit a key's value and create a key. A value is edited as text or as hex.
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { fromHex, fromText, isJson, toHex, toText } from "../parts/bytes.js";
-import { CallError, call, useAction } from "../parts/calls.js";
+import { CallError, useAction } from "../parts/calls.js";
+import { msOf } from "../parts/format.js";
 import { Panel, Problem, onSubmit } from "../parts/notices.js";
 import { go, hrefOf } from "../parts/route.js";
 import type { Params } from "../parts/route.js";
 import { Difference } from "./difference.js";
-
-interface Version {
-  readonly value: string;
-  readonly modRevision: number;
-}
-
-/** An edit that has not been saved. `text` and `isHex` are null until the user changes them. */
-interface Draft {
-  /** The version that the edit started from. */
-  readonly base: Version;
-  readonly text: string | null;
-  readonly isHex: boolean | null;
-}
+import { draftOf, editableText, useDraft } from "./drafts.js";
+import type { Draft, Version } from "./drafts.js";
+import { LINE_END, endsIn, withLineEnds } from "./line-ends.js";
+import { useWrite } from "./write.js";
 
 export const RECREATED =
   "The key is then created anew, without the lease or time to live that it may have had.";
 const CHECKED_AT_ONCE_CHARACTERS = 10_000;
 const PAUSE_MS = 600;
 const NOTHING: Version = { value: "", modRevision: 0 };
-/** A draft outlasts a visit to another key or view. A new key's draft has the empty name, which no key can have. */
-const drafts = new Map<string, Draft>();
 
-addEventListener("beforeunload", (event) => {
-  if ([...drafts.values()].some(({ text }) => text !== null)) event.preventDefault();
-});
-
-export function useDraft(name: string): [Draft | null, (draft: Draft | null) => void] {
-  const [draft, show] = useState(drafts.get(name) ?? null);
-  const set = (next: Draft | null): void => {
-    if (next === null) drafts.delete(name);
-    else drafts.set(name, next);
-    show(next);
-  };
-  return [draft, set];
-}
-
-/** A text field turns every line end into LF, so it can hold a value only if all of the value's line ends are alike. */
-function editableText(value: string): string | null {
-  const isMixed = value.includes("\r") && /\r(?!\n)|(?<!\r)\n/.test(value);
-  return isMixed || value.includes("\0") ? null : (toText(value)?.replaceAll("\r\n", "\n") ?? null);
-}
-
-function contentOf({ base, isHex, text }: Draft): { text: string; isHex: boolean } {
-  const editable = text === null ? editableText(base.value) : text;
-  const asHex = isHex ?? editable === null;
-  return { isHex: asHex, text: text ?? (asHex ? toHex(base.value) : (editable ?? "")) };
+/** Returns null if the draft is malformed hex. */
+function bytesOf({ isHex, text }: Draft): string | null {
+  return isHex ? fromHex(text) : fromText(text);
 }
 
 /** @throws {CallError} if the draft is malformed hex. */
 function valueOf(draft: Draft): string {
-  const { isHex, text } = contentOf(draft);
-  const value = isHex
-    ? fromHex(text)
-    : fromText(draft.base.value.includes("\r\n") ? text.replaceAll("\n", "\r\n") : text);
+  const value = bytesOf(draft);
   if (value === null)
     throw new CallError("INVALID_ARGUMENT", "Bytes are written as pairs of hex digits, such as 00 ff.");
   return value;
@@ -67,16 +33,14 @@ function valueOf(draft: Draft): string {
 
 /** Converts the draft between text and hex. Returns null if the other form cannot represent the same bytes. */
 function toggled(draft: Draft): Draft | null {
-  const { isHex, text } = contentOf(draft);
-  const bytes = isHex ? fromHex(text) : valueOf(draft);
-  const other = bytes === null ? null : isHex ? editableText(bytes) : toHex(bytes);
-  const next = { ...draft, isHex: !isHex, text: other };
-  return other !== null && (!isHex || valueOf(next) === bytes) ? next : null;
+  const bytes = bytesOf(draft);
+  const text = bytes === null ? null : draft.isHex ? editableText(bytes) : toHex(bytes);
+  return text === null ? null : { ...draft, isHex: !draft.isHex, text };
 }
 
 /** Checks whether the draft can switch between text and hex, and whether it is JSON. This reads the whole value. */
 function factsOf(draft: Draft): { mayToggle: boolean; isJson: boolean } {
-  const { isHex, text } = contentOf(draft);
+  const { isHex, text } = draft;
   // Every text can be shown as bytes.
   if (!isHex) return { mayToggle: true, isJson: isJson(text) };
   return { mayToggle: toggled(draft) !== null, isJson: isJson(toText(fromHex(text) ?? "")) };
@@ -86,7 +50,7 @@ function factsOf(draft: Draft): { mayToggle: boolean; isJson: boolean } {
 function useSettled(draft: Draft): Draft {
   const settled = useRef(draft);
   const [, redraw] = useState(draft);
-  const isLong = (draft.text ?? "").length > CHECKED_AT_ONCE_CHARACTERS;
+  const isLong = draft.text.length > CHECKED_AT_ONCE_CHARACTERS;
   if (!isLong) settled.current = draft;
   useEffect(() => {
     const timer = isLong ? setTimeout(() => redraw((settled.current = draft)), PAUSE_MS) : undefined;
@@ -104,7 +68,22 @@ function ValueField({
   isBusy: boolean;
   setDraft: (draft: Draft) => void;
 }) {
-  const { isHex, text } = useMemo(() => contentOf(draft), [draft]);
+  const { isHex, text } = draft;
+  const pasted = useRef("");
+  const ends = new Set(endsIn(text));
+  const [end = draft.lineEnd] = ends;
+  const isMixed = ends.size > 1 || end === "\r";
+  const lineEnd = isMixed || isHex ? draft.lineEnd : end;
+  const edit = (field: HTMLTextAreaElement, { inputType }: InputEvent): void => {
+    const edited = withLineEnds(
+      field,
+      { text, lineEnd },
+      inputType === "insertFromPaste" ? pasted.current : "",
+    );
+    setDraft({ ...draft, text: edited, lineEnd, isTouched: true });
+  };
+  const choose = (chosen: string): void =>
+    setDraft({ ...draft, text: text.replace(LINE_END, chosen), lineEnd: chosen, isTouched: true });
   const settled = useSettled(draft);
   const facts = useMemo(() => factsOf(settled), [settled]);
   const wasJson = useMemo(() => isJson(toText(draft.base.value)), [draft.base.value]);
@@ -115,11 +94,26 @@ function ValueField({
         <textarea
           rows={12}
           readOnly={isBusy}
-          value={text}
+          value={text.replace(LINE_END, "\n")}
           spellcheck={false}
-          onInput={(event) => setDraft({ ...draft, isHex, text: event.currentTarget.value })}
+          onPaste={(event) => (pasted.current = event.clipboardData?.getData("text/plain") ?? "")}
+          onInput={(event) => edit(event.currentTarget, event)}
         />
       </label>
+      {!isHex && (
+        <label class="check">
+          Line ends
+          <select
+            value={isMixed ? "" : end}
+            disabled={isBusy}
+            onChange={(event) => choose(event.currentTarget.value)}
+          >
+            {isMixed && <option value="">Mixed or CR</option>}
+            <option value={"\n"}>LF</option>
+            <option value={"\r\n"}>CRLF</option>
+          </select>
+        </label>
+      )}
       <label class="check">
         <input
           type="checkbox"
@@ -151,16 +145,18 @@ export function Editor({ current, draft, name, onSaved, setDraft }: EditorProps)
   const { error, isBusy, run } = useAction();
   const theirs = current ?? NOTHING;
   const hasConflict = theirs.modRevision !== draft.base.modRevision;
+  const isOwnChange = hasConflict && !isBusy && current?.value === draft.sent;
+  // A save whose reply was lost has arrived. Anything typed since then remains as an edit of that version.
+  useEffect(() => {
+    if (isOwnChange) setDraft(bytesOf(draft) === draft.sent ? null : { ...draft, base: theirs, sent: null });
+  }, [isOwnChange]);
+  const write = useWrite();
   const save = onSubmit(() =>
     run(async () => {
-      const { isDone } = await call("put", {
-        key: name,
-        value: valueOf(draft),
-        modRevision: draft.base.modRevision,
-        ttlMs: 0,
-      });
-      if (isDone) setDraft(null);
-      onSaved();
+      const sent = valueOf(draft);
+      setDraft({ ...draft, sent });
+      await write(name, sent, draft.base.modRevision).finally(onSaved);
+      setDraft(null);
     }),
   );
   return (
@@ -174,20 +170,21 @@ export function Editor({ current, draft, name, onSaved, setDraft }: EditorProps)
           Discard
         </button>
       </div>
-      {hasConflict && !isBusy && (
+      {hasConflict && !isBusy && !isOwnChange && (
         <div class="notice warn" role="alert">
           <p>
-            Somebody has {current === null ? "deleted" : "changed"} this key while you were editing it. Your
-            text is not saved. Copy what you need from their change, and then continue.
+            {current === null ? "This key has expired or been deleted" : "Somebody has changed this key"}{" "}
+            while you were editing it. It does not hold your text. Copy what you need from the change, and
+            then continue.
           </p>
           {current === null && <p>{RECREATED}</p>}
           <Difference from={draft.base.value} to={theirs.value} />
-          <button type="button" onClick={() => setDraft({ ...contentOf(draft), base: theirs })}>
+          <button type="button" onClick={() => setDraft({ ...draft, base: theirs, sent: null })}>
             Continue with my text
           </button>
         </div>
       )}
-      <Problem error={error} isChange />
+      <Problem error={error?.code === "CONFLICT" ? null : error} isChange />
     </form>
   );
 }
@@ -195,17 +192,20 @@ export function Editor({ current, draft, name, onSaved, setDraft }: EditorProps)
 export function NewKey({ here, onChanged }: { here: Params; onChanged: () => void }) {
   const { error, isBusy, run } = useAction();
   const [kept, setDraft] = useDraft("");
-  const draft = kept ?? { base: NOTHING, text: null, isHex: null };
-  const create = onSubmit(({ key: typed = "", ttl = "" }) =>
+  const draft = kept ?? draftOf(NOTHING, toText(here["prefix"] ?? "") ?? "");
+  const field = (name: "key" | "ttl") => ({
+    value: draft[name],
+    onInput: ({ currentTarget }: { currentTarget: HTMLInputElement }) =>
+      setDraft({ ...draft, [name]: currentTarget.value, isTouched: true }),
+  });
+  const write = useWrite();
+  const create = onSubmit(() =>
     run(async () => {
-      const key = fromText(typed);
-      const { isDone } = await call("put", {
-        key,
-        value: valueOf(draft),
-        modRevision: 0,
-        ttlMs: Math.ceil(Number(ttl) * 1_000),
-      });
-      if (!isDone) throw new CallError("CONFLICT", "This key exists already. Open it to edit its value.");
+      const key = fromText(draft.key);
+      const ttlMs = msOf(draft.ttl);
+      if (draft.ttl !== "" && !(ttlMs > 0))
+        throw new CallError("INVALID_ARGUMENT", "A time to live is a number of seconds above 0.");
+      await write(key, valueOf(draft), 0, ttlMs);
       setDraft(null);
       onChanged();
       go("keys", { ...here, key });
@@ -216,19 +216,12 @@ export function NewKey({ here, onChanged }: { here: Params; onChanged: () => voi
       <form class="form" onSubmit={create}>
         <label>
           Key
-          <input
-            class="mono"
-            name="key"
-            defaultValue={toText(here["prefix"] ?? "") ?? ""}
-            required
-            spellcheck={false}
-            autocapitalize="off"
-          />
+          <input class="mono" required spellcheck={false} autocapitalize="off" {...field("key")} />
         </label>
         <ValueField draft={draft} isBusy={isBusy} setDraft={setDraft} />
         <label>
           Time to live, in seconds
-          <input name="ttl" type="number" min="0.001" step="any" placeholder="None" />
+          <input inputMode="decimal" placeholder="None" {...field("ttl")} />
         </label>
         <div class="bar">
           <button class="primary" disabled={isBusy}>

@@ -1,6 +1,6 @@
 // The panel of one key: its value, its versions, and the buttons that edit or delete it.
-import { useState } from "preact/hooks";
-import { CallError, call, useLoad } from "../parts/calls.js";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { call, useLoad } from "../parts/calls.js";
 import type { Result } from "../parts/calls.js";
 import { duration } from "../parts/format.js";
 import { Await, Confirm, Empty, Facts, Panel } from "../parts/notices.js";
@@ -8,8 +8,10 @@ import { go, hrefOf } from "../parts/route.js";
 import type { Params } from "../parts/route.js";
 import { useSession } from "../parts/session.js";
 import { Text, Value } from "../parts/text.js";
-import { Editor, useDraft } from "./editor.js";
+import { draftOf, useDraft } from "./drafts.js";
+import { Editor } from "./editor.js";
 import { Versions } from "./versions.js";
+import { useWrite } from "./write.js";
 
 export type Entry = NonNullable<Result<"get">["entry"]> & { readonly value: string };
 
@@ -47,21 +49,24 @@ export function Key({ closed, here, name, onChanged, revision }: KeyProps) {
     loaded.reload();
     onChanged();
   };
-  const remove = async ({ modRevision }: Entry): Promise<void> => {
-    if (!(await call("remove", { key: name, modRevision })).isDone) throw changedMeanwhile();
-    changed();
-  };
+  const write = useWrite();
   const restore = async (value: string, over: Entry | null): Promise<void> => {
-    if (!(await call("put", { key: name, value, modRevision: over?.modRevision ?? 0, ttlMs: 0 })).isDone)
-      throw changedMeanwhile();
-    changed();
+    await write(name, value, over?.modRevision ?? 0).finally(changed);
     go("keys", { ...here, key: name });
   };
+  // An edit removes the button that began or ended it, so the focus moves to the field, and later back to Edit.
+  const panels = useRef<HTMLDivElement>(null);
+  const wasEditing = useRef(draft !== null);
+  useEffect(() => {
+    if (wasEditing.current !== (draft !== null))
+      panels.current?.querySelector<HTMLElement>(draft === null ? "button" : "textarea")?.focus();
+    wasEditing.current = draft !== null;
+  });
   const actions = (
     <>
       {mayChange && entry !== null && draft === null && (
         <>
-          <button onClick={() => setDraft({ base: entry, text: null, isHex: null })}>Edit</button>
+          <button onClick={() => setDraft(draftOf(entry))}>Edit</button>
           <button onClick={() => setEntryToDelete(entry)}>Delete…</button>
         </>
       )}
@@ -71,7 +76,7 @@ export function Key({ closed, here, name, onChanged, revision }: KeyProps) {
     </>
   );
   return (
-    <div class="stack">
+    <div class="stack" ref={panels}>
       <Panel
         title={
           <span class="mono">
@@ -111,7 +116,7 @@ export function Key({ closed, here, name, onChanged, revision }: KeyProps) {
           title="Delete 1 key?"
           verb="Delete"
           isDangerous
-          act={() => remove(entryToDelete)}
+          act={() => write(name, null, entryToDelete.modRevision).finally(changed)}
           onClose={() => setEntryToDelete(null)}
         >
           <p class="mono">
@@ -131,11 +136,4 @@ function factsOf({ createRevision, expires, lease, modRevision, remainingMs, ver
     Expires: !expires ? "never" : remainingMs === null ? "at an unknown time" : `in ${duration(remainingMs)}`,
     ...(lease === 0 ? {} : { Lease: <a href={hrefOf("leases", { from: String(lease) })}>{lease}</a> }),
   };
-}
-
-function changedMeanwhile(): CallError {
-  return new CallError(
-    "CONFLICT",
-    "Somebody has changed the key meanwhile, so nothing was done. Cancel, and look at it again.",
-  );
 }

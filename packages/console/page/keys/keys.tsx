@@ -1,6 +1,6 @@
 // The Keys view. It lists the keys and folders under a prefix, beside a panel that the route selects: one key, a new
 // key, the recent deletions, or the revert form.
-import { useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import type { Row } from "../../src/calls/key-lists.js";
 import { fromText, toLossyText } from "../parts/bytes.js";
 import { counted, number, size } from "../parts/format.js";
@@ -28,6 +28,10 @@ export function Keys({ params }: { params: Params }) {
   const reload = (): void => setRound((count) => count + 1);
   const text = toLossyText(find);
   const { countAll, error, isDone, may, next, rows, searched } = useListing({ prefix, from, text }, round);
+  const mayWrite = !isReadOnly && (isRoot || may.create);
+  // The field follows the address without being replaced, so that it keeps the focus.
+  const searchField = useRef<HTMLInputElement>(null);
+  useEffect(() => searchField.current?.form?.reset(), [find, prefix]);
   const here = { prefix, find, from };
   const isNew = params["new"] !== undefined && !isReadOnly;
   const showsDeleted = params["deleted"] !== undefined;
@@ -54,7 +58,7 @@ export function Keys({ params }: { params: Params }) {
           {!isReadOnly && (isRoot || may.remove) && prefix !== "" && (
             <button onClick={() => ask({ about: "delete", prefix })}>Delete all…</button>
           )}
-          {!isReadOnly && (isRoot || may.create) && (
+          {mayWrite && (
             <a class="button primary" href={hrefOf("keys", { ...here, new: "1" })}>
               New key
             </a>
@@ -68,7 +72,7 @@ export function Keys({ params }: { params: Params }) {
         >
           <input
             class="grow"
-            key={find + prefix}
+            ref={searchField}
             name="find"
             type="search"
             defaultValue={text}
@@ -80,7 +84,7 @@ export function Keys({ params }: { params: Params }) {
           <a class="button" href={hrefOf("keys", { ...here, deleted: "1" })}>
             Recently deleted
           </a>
-          {!isReadOnly && (
+          {mayWrite && (
             <a class="button" href={hrefOf("keys", { ...here, revert: "1" })}>
               Revert changes
             </a>
@@ -125,7 +129,7 @@ export function Keys({ params }: { params: Params }) {
       ) : showsRevert ? (
         <Revert key={prefix} prefix={prefix} closed={closed} onChanged={reload} />
       ) : showsDeleted ? (
-        <RecentlyDeleted key={prefix} prefix={prefix} closed={closed} onChanged={reload} />
+        <RecentlyDeleted key={prefix} mayUndo={mayWrite} prefix={prefix} closed={closed} onChanged={reload} />
       ) : key === undefined ? (
         <section class="panel placeholder" aria-label="Key">
           <Empty>Choose a key to see its value and its earlier versions.</Empty>

@@ -5,7 +5,6 @@ import type { Result } from "../parts/calls.js";
 import { number, time } from "../parts/format.js";
 import { Await, Empty, Panel, Table } from "../parts/notices.js";
 import { hrefOf } from "../parts/route.js";
-import { useSession } from "../parts/session.js";
 import { Escaped, Text } from "../parts/text.js";
 import { Undo } from "./undo.js";
 
@@ -38,14 +37,15 @@ export function Stamp({ of }: { of: Pick<Deletion, "author" | "isTimeApproximate
 
 export function RecentlyDeleted({
   closed,
+  mayUndo,
   onChanged,
   prefix,
 }: {
   prefix: string;
   closed: string;
+  mayUndo: boolean;
   onChanged: () => void;
 }) {
-  const { isReadOnly } = useSession();
   const [revision, setRevision] = useState(0);
   const [undoing, setUndoing] = useState<number | null>(null);
   const loaded = useCall("deletions", { prefix, revision });
@@ -87,7 +87,7 @@ export function RecentlyDeleted({
                       <Stamp of={row} />
                     </td>
                     <td class="number">{number(row.count)}</td>
-                    <td>{!isReadOnly && <button onClick={() => setUndoing(row.revision)}>Undo…</button>}</td>
+                    <td>{mayUndo && <button onClick={() => setUndoing(row.revision)}>Undo…</button>}</td>
                   </tr>
                 ))}
               </Table>

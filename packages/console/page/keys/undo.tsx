@@ -2,6 +2,7 @@
 import { useState } from "preact/hooks";
 import { CallError, useLoad } from "../parts/calls.js";
 import type { Result } from "../parts/calls.js";
+import { useChange } from "../parts/change.js";
 import { counted, number } from "../parts/format.js";
 import { Confirm, Problem, Table } from "../parts/notices.js";
 import { Text } from "../parts/text.js";
@@ -49,7 +50,8 @@ export function Undo({ onClose, page, question }: { question: string; page: Page
   const [seen, setSeen] = useState(NOTHING);
   const [reverted, setReverted] = useState<number | null>(null);
   const { data: plan, error } = useLoad(question, (signal) => allPages(page, 0, setSeen, signal));
-  const act = async (): Promise<void> => {
+  const change = useChange();
+  const revert = async (): Promise<void> => {
     const done = await allPages(page, 1, ({ restored }) => setReverted(restored), null);
     if (done.skippedCount <= seen.skippedCount) return;
     setSeen({ ...done, restored: seen.restored });
@@ -57,6 +59,10 @@ export function Undo({ onClose, page, question }: { question: string; page: Page
       "CONFLICT",
       "More keys have changed since the check. They were skipped, and the others are reverted.",
     );
+  };
+  const isReverted = async (): Promise<boolean> => {
+    const left = await allPages(page, 0, () => undefined, null);
+    return left.restored === 0 && left.skippedCount <= seen.skippedCount;
   };
   const keys = counted(seen.restored, "key");
   const title =
@@ -69,7 +75,7 @@ export function Undo({ onClose, page, question }: { question: string; page: Page
     <Confirm
       title={title}
       verb={plan === undefined || seen.restored === 0 ? null : `Revert ${keys}`}
-      act={act}
+      act={() => change(question, revert, isReverted)}
       onClose={onClose}
     >
       {seen.preview.length > 0 && (

@@ -51,7 +51,7 @@ export function Versions<Current extends { value: string; modRevision: number }>
           onClose={() => (setUndoing(null), props.onUndone())}
         />
       )}
-      {chosen !== 0 && <Earlier key={chosen} {...props} />}
+      {chosen !== 0 && <Earlier key={chosen} {...props} onRestored={() => setFrom(null)} />}
       <Panel
         title="Versions"
         actions={
@@ -116,7 +116,8 @@ function Earlier<Current extends { value: string }>({
   hrefOf,
   name,
   onRestore,
-}: VersionsProps<Current>) {
+  onRestored,
+}: VersionsProps<Current> & { onRestored: () => void }) {
   const loaded = useCall("get", { key: name, revision: chosen, known: 0 });
   // The dialog remembers the version that was current when it opened, so that no later change is overwritten unseen.
   const [question, ask] = useState<{ readonly over: Current | null } | null>(null);
@@ -154,7 +155,7 @@ function Earlier<Current extends { value: string }>({
         <Confirm
           title={`Restore the value of revision ${chosen}?`}
           verb="Restore"
-          act={() => onRestore(value, question.over)}
+          act={() => onRestore(value, question.over).then(onRestored)}
           onClose={() => ask(null)}
         >
           <p>{question.over === null ? RECREATED : "The value is written as a new version."}</p>

@@ -30,6 +30,11 @@ export function duration(ms: number): string {
   return `${number(Math.floor(ms / large[1]))} ${large[0]}${rest === 0 ? "" : ` ${rest} ${small?.[0]}`}`;
 }
 
+/** Reads typed seconds. A huge number is cut to 3,000 years, so that the node refuses it by naming its limit. */
+export function msOf(seconds: string): number {
+  return Math.min(Math.ceil(Number(seconds) * 1_000), 1e14);
+}
+
 /** Spells a time in the browser's time zone, as in 2026-01-31 14:05:09 +01:00. */
 export function time(ms: number): string {
   const local = new Date(ms - new Date(ms).getTimezoneOffset() * 60_000);

@@ -2,10 +2,11 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { toLossyText } from "../parts/bytes.js";
-import { call, useAction, useCall } from "../parts/calls.js";
-import type { Result } from "../parts/calls.js";
+import { call, useCall } from "../parts/calls.js";
+import type { CallError, Result, useAction } from "../parts/calls.js";
+import { useChange } from "../parts/change.js";
 import { counted, duration, time } from "../parts/format.js";
-import { Await, Confirm, Empty, Pager, Problem } from "../parts/notices.js";
+import { Await, Confirm, Empty, Pager } from "../parts/notices.js";
 import { go, hrefOf } from "../parts/route.js";
 import { Escaped, Text, Value } from "../parts/text.js";
 import { AddJob, ChangeAll, VERBS } from "./questions.js";
@@ -25,6 +26,8 @@ interface Shared {
   readonly queue: QueueAddress;
   readonly mayWrite: boolean;
   readonly onChange: () => void;
+  /** The start of a job. The queue holds its state, since the row may leave before its error is read. */
+  readonly starting: ReturnType<typeof useAction>;
 }
 
 const NONE: Readonly<Record<State, string>> = {
@@ -146,12 +149,19 @@ function JobRow({
   onChange,
   queue,
   seen,
+  starting: { isBusy, run },
 }: Shared & { job: Job; seen: Seen; children: ComponentChildren }) {
-  const { error, isBusy, run } = useAction();
   const [removed, setRemoved] = useState<(Seen & { state: State }) | null>(null);
   const { id, priority, state } = job;
-  const change = (action: Action, shown: Seen & { state: State }) =>
-    call("changeJob", { ...queue, ...shown, id, action });
+  const send = useChange();
+  const change = (action: Action, shown: Seen & { state: State }) => {
+    const isMade = () =>
+      call("job", { ...queue, id }).then(
+        (now) => action !== "remove" && now.job.state !== shown.state,
+        ({ code }: CallError) => code === "JOB_NOT_FOUND",
+      );
+    return send(action, () => call("changeJob", { ...queue, ...shown, id, action }), isMade);
+  };
   const start = STARTS[state];
   return (
     <div class="job">
@@ -174,7 +184,6 @@ function JobRow({
           </p>
         )}
         {children}
-        <Problem error={error} isChange />
       </div>
       {mayWrite && (
         <div class="actions">

@@ -2,7 +2,7 @@
 import { useRef, useState } from "preact/hooks";
 import { fromText } from "../parts/bytes.js";
 import { CallError, call } from "../parts/calls.js";
-import { counted, number } from "../parts/format.js";
+import { counted, msOf, number } from "../parts/format.js";
 import { Confirm } from "../parts/notices.js";
 import { countOf } from "./states.js";
 import type { QueueAddress, State, Status } from "./states.js";
@@ -91,7 +91,7 @@ export function AddJob({
       setDraft({ ...draft, [name]: currentTarget.value }),
   });
   const act = async (): Promise<void> => {
-    const delayMs = Math.round(Number(draft.delay) * 1000);
+    const delayMs = msOf(draft.delay);
     if (!(delayMs >= 0)) throw new CallError("INVALID_ARGUMENT", "The delay is a number of seconds.");
     const job = { data: fromText(draft.data.trim()), priority: draft.priority, delayMs };
     added.current = (await call("addJob", { ...queue, ...job })).id;

@@ -26,7 +26,8 @@ export function Queue({ params, queue }: { queue: QueueAddress; params: Params }
   if (first === null && data !== undefined) setFirst(URGENCY.find((state) => data[state] > 0) ?? "waiting");
   const state = STATES.find((one) => one === params["state"]) ?? first;
   const id = params["job"];
-  const shared = { queue, mayWrite, onChange: status.reload };
+  const starting = useAction();
+  const shared = { queue, mayWrite, starting, onChange: status.reload };
   return (
     <div class="stack">
       <Overview queue={queue} status={status} mayWrite={mayWrite} />
@@ -57,6 +58,7 @@ export function Queue({ params, queue }: { queue: QueueAddress; params: Params }
               />
             </form>
           </div>
+          <Problem error={starting.error} isChange />
           {id === undefined ? (
             <JobList key={state} {...shared} state={state} status={data} after={params["after"] ?? ""} />
           ) : (

@@ -62,7 +62,7 @@ const changeJob = defineCall({
     if (change === "damaged")
       throw new Refusal("INVALID_VALUE", "the stored job is damaged, so it cannot run again");
     if (change === null || (await commitEach(user, [change])) === 0)
-      throw new Refusal("JOB_NOT_FOUND", "this job has changed meanwhile, so it was left alone");
+      throw new Refusal("JOB_NOT_FOUND", "the job has changed or was removed meanwhile, so nothing was done");
     return {};
   },
 });
