@@ -1,5 +1,4 @@
 import { readFileSync } from "node:fs";
-import { request } from "node:http";
 import { fileURLToPath } from "node:url";
 import type { Client } from "@raftkv/client";
 import { expect } from "chai";
@@ -7,7 +6,7 @@ import { CALLS } from "../dist/calls/calls.js";
 import { describeInBrowser, newPage, openPage, startConsole, urlOf } from "./support/browser.js";
 import type { Page } from "./support/browser.js";
 import { callIn, callInit, fetchIn, newKey } from "./support/calls.js";
-import { startWebServer } from "./support/web-server.js";
+import { startProxy } from "./support/proxy.js";
 
 const pem = (name: string): string =>
   fileURLToPath(new URL(`../../../tests/certificates/${name}.pem`, import.meta.url));
@@ -28,19 +27,6 @@ async function enableUsers({ auth }: Client): Promise<void> {
 async function logIn(page: Page): Promise<Record<string, string>> {
   const { text } = await fetchIn(page, "console/api/login", callInit({ user: "root", password: "secret" }));
   return { "raftkv-ticket": (JSON.parse(text) as { ticket: string }).ticket };
-}
-
-/** Starts a proxy that serves the node below /tools/kv/, and returns its port. */
-function startProxy(endpoint: string, keepsHost: boolean): Promise<number> {
-  return startWebServer((incoming, response) => {
-    const { headers, method, url = "" } = incoming;
-    if (!url.startsWith("/tools/kv/")) return void response.writeHead(404).end();
-    const options = { method, agent: false, headers: keepsHost ? headers : { ...headers, host: endpoint } };
-    const outgoing = request(`http://${endpoint}${url.slice("/tools/kv".length)}`, options, (reply) =>
-      reply.pipe(response.writeHead(reply.statusCode ?? 502, reply.headers)),
-    );
-    return void incoming.pipe(outgoing.on("error", () => response.destroy()));
-  });
 }
 
 describeInBrowser("access to the console", () => {
