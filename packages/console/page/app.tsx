@@ -45,12 +45,12 @@ export function App() {
   const title = `${view?.title ?? "Not found"} · ${session?.node ?? "raftkv"}`;
   useEffect(() => void (document.title = title), [title]);
   const trouble = error?.message ?? troubleOf(data, failedLoads);
-  const lastWellMs = useRef(Infinity);
-  if (trouble === null) lastWellMs.current = loadedMs;
   const isServed =
     view?.needsNoLeader && error === null && data?.state === "admitted" && failedLoads.length === 0;
   const isStale = trouble !== null && isServed !== true;
-  const sinceMs = Math.min(lastWellMs.current, ...failedLoads.map((load) => load.loadedMs));
+  const lastFreshMs = useRef(Infinity);
+  if (!isStale) lastFreshMs.current = loadedMs;
+  const sinceMs = Math.min(lastFreshMs.current, ...failedLoads.map((load) => load.loadedMs));
   const others = data?.state === "noData" && data.others.length > 0 ? data.others : (session?.others ?? []);
   return (
     <>

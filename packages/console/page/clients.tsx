@@ -50,9 +50,7 @@ function Rows({ loads, seconds }: { loads: Result<"clients">["totals"]; seconds:
     <Table headings={HEADINGS}>
       {loads.map(({ address, bytesIn, bytesOut, name, reads, user, writes }) => (
         <tr key={JSON.stringify([user, name, address])}>
-          <td class="cut">
-            {name === null ? <span class="muted">All others</span> : <Escaped text={name} />}
-          </td>
+          <td>{name === null ? <span class="muted">All others</span> : <Escaped text={name} />}</td>
           <td class="cut wide-only">{user !== null && <Escaped text={user} />}</td>
           <td class="mono cut">{address}</td>
           <td class="number">{number(Math.ceil(writes / seconds))}</td>

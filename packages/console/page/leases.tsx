@@ -37,7 +37,7 @@ export function Leases({ params }: { params: Params }) {
                   To hold a lock: <Command>raftkv lock backup -- sleep 60</Command>
                 </Empty>
               ) : (
-                <Table headings={["Name", "Who|half", "Token|number token wide-only", "Lease|number narrow"]}>
+                <Table headings={["Name and line", "Token|number fixed wide-only", "Lease|number narrow"]}>
                   {page.locks.map((lock) => (
                     <Line key={lock.name} {...lock} />
                   ))}
@@ -60,10 +60,10 @@ export function Leases({ params }: { params: Params }) {
               ) : (
                 <Table
                   headings={[
-                    "Lease|fixed",
+                    "Lease|narrow",
                     "Keys",
                     "Time to live|number fixed wide-only",
-                    "Left|number narrow",
+                    "Left|number fixed",
                   ]}
                 >
                   {rows.map(({ hasMore, id, keys, lease, remainingMs, ttlMs }) => (
@@ -106,26 +106,20 @@ function Line({ holders, isComplete, line, name, waiters }: Result<"locks">["loc
   const length = holders + waiters;
   return (
     <>
-      {line.map(({ bytes, id, key, lease, place, sharing, stamp, token, value }, at) => (
-        <tr key={key} class={at === 0 ? undefined : "continued"}>
-          <td class="mono">
-            {at === 0 && (
-              <a class="clamped" href={hrefOf("keys", { prefix: `${name}/` })}>
-                <Text bytes={name} />
-              </a>
-            )}
-            {at === 0 && isComplete && length > 1 && (
-              <span class="stamp muted">
-                {counted(holders, "holder")}, {counted(waiters, "waiter")}
-              </span>
-            )}
-          </td>
+      <tr>
+        <td>
+          <a class="mono clamped" href={hrefOf("keys", { prefix: `${name}/` })}>
+            <Text bytes={name} />
+          </a>
+          {isComplete && length > 1 && `${counted(holders, "holder")}, ${counted(waiters, "waiter")}`}
+        </td>
+      </tr>
+      {line.map(({ bytes, id, key, lease, place, sharing, stamp, token, value }) => (
+        <tr key={key} class="continued">
           <td>
             {isComplete ? <span class={place === "waits" ? "badge" : "badge good"}>{place}</span> : "unknown"}{" "}
             {sharing}
-            <span class="mono">
-              <Text bytes={value} of={bytes} />
-            </span>
+            <Text bytes={value} of={bytes} />
             {stamp !== null && <Stamp of={stamp} />}
           </td>
           <td class="number muted wide-only">{token}</td>
@@ -136,7 +130,6 @@ function Line({ holders, isComplete, line, name, waiters }: Result<"locks">["loc
       ))}
       {length > line.length && (
         <tr class="continued">
-          <td />
           <td class="muted">
             and {isComplete ? "" : "at least "}
             {number(length - line.length)} more

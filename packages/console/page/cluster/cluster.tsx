@@ -16,12 +16,7 @@ const SIGNS = { good: "✓", warn: "!", bad: "✕" };
 
 export function Cluster() {
   const loaded = useLoad("cluster", load, POLL_MS);
-  const isCurrent = loaded.error === null;
-  return (
-    <Await of={loaded}>
-      {(state) => <Overview state={isCurrent ? state : outdated(state)} isCurrent={isCurrent} />}
-    </Await>
-  );
+  return <Await of={loaded}>{(state) => <Overview state={loaded.error ? outdated(state) : state} />}</Await>;
 }
 
 /** Replaces the verdict after a failed poll, so that a stale one is not the page's headline. */
@@ -34,7 +29,7 @@ async function load(signal: AbortSignal, previous: State | undefined): Promise<S
   return merged(previous, await call("cluster", { since: previous?.stampMs ?? 0 }, signal, TIMEOUT_MS));
 }
 
-function Overview({ isCurrent, state }: { state: State; isCurrent: boolean }) {
+function Overview({ state }: { state: State }) {
   const { backup, detail, findings, level, marks, store, text } = state;
   return (
     <div class="cluster">
@@ -46,7 +41,7 @@ function Overview({ isCurrent, state }: { state: State; isCurrent: boolean }) {
         <p class="muted">{detail}</p>
       </div>
       <div class="cluster-main stack">
-        <MemberTable state={state} isCurrent={isCurrent} />
+        <MemberTable state={state} />
         <Charts state={state} />
       </div>
       <div class="cluster-side stack">

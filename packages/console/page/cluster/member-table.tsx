@@ -15,19 +15,19 @@ const NO_FIGURES = {
   answered: "",
 };
 
-export function MemberTable({ isCurrent, state }: { state: State; isCurrent: boolean }) {
+export function MemberTable({ state }: { state: State }) {
   return (
     <section class="panel cluster-members" aria-label="Members">
       <Table headings={["Member", "Role", "State", ...FIGURES.map((name) => `${name}|number`)]}>
         {state.members.map((member) => (
-          <Row key={member.name} member={member} state={state} isCurrent={isCurrent} />
+          <Row key={member.name} member={member} state={state} />
         ))}
       </Table>
     </section>
   );
 }
 
-function Row({ isCurrent, member, state }: { member: Member; state: State; isCurrent: boolean }) {
+function Row({ member, state }: { member: Member; state: State }) {
   const { client, isWitness, name, role } = member;
   const finding = state.findings.find(({ about }) => about?.name === name);
   const cells = figuresOf(member, state.stampMs);
@@ -52,11 +52,7 @@ function Row({ isCurrent, member, state }: { member: Member; state: State; isCur
         {isWitness && role !== "leader" ? "witness" : shownRole}
       </td>
       <td>
-        {isCurrent ? (
-          <span class={`badge ${finding?.level ?? "good"}`}>{finding?.about?.word ?? "up"}</span>
-        ) : (
-          "unknown"
-        )}
+        <span class={`badge ${finding?.level ?? "good live"}`}>{finding?.about?.word ?? "up"}</span>
       </td>
       {cells.map((cell, at) => (
         <td key={at} class="number" data-label={FIGURES[at]}>

@@ -3,7 +3,6 @@ import type { ComponentChildren } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { isOutage, useAction } from "./calls.js";
 import type { CallError, Loaded } from "./calls.js";
-import { clock } from "./format.js";
 import { Escaped } from "./text.js";
 
 const UNKNOWN = ["NO_ANSWER", "OUTCOME_UNKNOWN"];
@@ -37,12 +36,7 @@ export function Await<Data>({
   if (data === undefined) return error === null ? <Empty>Loading…</Empty> : <Problem error={error} />;
   return (
     <>
-      {error !== null && !isOutage(error) && (
-        <>
-          <Problem error={error} />
-          <p class="notice warn">Out of date since {clock(of.loadedMs)}.</p>
-        </>
-      )}
+      <Problem error={isOutage(error) ? null : error} />
       {children(data)}
     </>
   );

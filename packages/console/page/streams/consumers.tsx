@@ -1,4 +1,4 @@
-import { useRef, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { fromText } from "../parts/bytes.js";
 import { call, isOutage, useCall, useLoad } from "../parts/calls.js";
 import type { Result } from "../parts/calls.js";
@@ -12,16 +12,12 @@ const LIMIT = { searchedUnasked: 20_000, bytesUnasked: 16 * 1024 * 1024, consume
 const NOTHING = { keys: [] as string[], searched: 0, isComplete: undefined as boolean | undefined };
 const POLL_MS = 3_000;
 
-export function Consumers({ id, name }: { name: string; id: number | null }) {
+export function Consumers({ name }: { name: string }) {
   const [prefix, setPrefix] = useState<string | null>(null);
   const [progress, setProgress] = useState(NOTHING);
-  // The id is unknown for a moment whenever another page of records loads, which is no reason to search again.
-  const known = useRef(id);
-  const stream = (known.current = id ?? known.current);
   const find = async (signal: AbortSignal): Promise<typeof NOTHING> => {
     let found = NOTHING;
     let bytes = 0;
-    if (stream === null) return found;
     for (let from: string | null = ""; from !== null;) {
       if (
         found.keys.length >= LIMIT.consumers ||
@@ -40,9 +36,8 @@ export function Consumers({ id, name }: { name: string; id: number | null }) {
     return { ...found, isComplete: true };
   };
   // The search is repeated to find consumers that start later, unless it reads all keys.
-  const { data, error, reload } = useLoad([stream, prefix], find, prefix === "" ? 0 : POLL_MS, true);
+  const { data, error, reload } = useLoad([name, prefix], find, prefix === "" ? 0 : POLL_MS, true);
   const { isComplete, keys, searched } = data ?? progress;
-  if (stream === null) return null;
   const search = onSubmit((fields) => {
     setPrefix(fromText(fields["prefix"] ?? ""));
     reload();

@@ -78,7 +78,7 @@ export function Stream({ name, params }: { name: string; params: Params }) {
       </Panel>
       <div class="stack">
         {seq !== null && <StreamRecord name={name} seq={seq} closed={hrefOf("streams", here)} />}
-        <Consumers name={name} id={stream?.id ?? null} />
+        {loaded.data?.stream !== null && <Consumers name={name} />}
       </div>
     </div>
   );

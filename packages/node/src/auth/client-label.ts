@@ -4,17 +4,15 @@ import { readableData } from "../group/serving.js";
 import type { ServingGroup } from "../group/serving.js";
 
 const NAME_BYTES_MAX = 64;
+/** Matches the end of a default name, alone or in a label. */
+export const PROCESS_ID = /(?<=^(?:\S* )?raftkv-client)-\d+$/;
 
 /**
  * Returns the text by which the cluster knows a client: its address, a space and its name. The process id in a default
  * name is dropped, because every restart of a program would otherwise be a new client.
  */
 export function clientLabel(name: string, address: string): string {
-  return withoutPid(processLabel(name, address));
-}
-
-export function withoutPid(label: string): string {
-  return label.replace(/^(\S* raftkv-client)-\d+$/, "$1");
+  return processLabel(name, address).replace(PROCESS_ID, "");
 }
 
 /** Returns the label with the process id, by which a node counts the load. */

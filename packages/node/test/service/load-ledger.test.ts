@@ -37,13 +37,13 @@ describe("LoadLedger", () => {
     ]);
   });
 
-  it("tells 200 processes with the default name apart, and makes room by forgetting the idle ones", () => {
+  it("tells processes with the default name apart among 200 authors, and makes room by forgetting the idle ones", () => {
     const ledger = new LoadLedger("n1", () => null);
     const writeAs = (name: string) => meterOf(ledger, name).of(LOGIN).request(WRITE);
     writeAs("shop");
     for (let pid = 1; pid <= 5_000; pid++) writeAs(`raftkv-client-${pid}`);
-    expect(ledger.list()).to.have.length(1 + 200 + 1);
-    expect(writesOf(ledger, "raftkv-client")).to.equal(4_800);
+    expect(ledger.list()).to.have.length(200 + 1);
+    expect(writesOf(ledger, "raftkv-client")).to.equal(5_000 - 199);
 
     for (let round = 0; round < 8; round++) ledger.tick(round * 10_000);
     writeAs("raftkv-client-7777");

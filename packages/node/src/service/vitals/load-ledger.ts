@@ -2,13 +2,13 @@
 import { splitLabel } from "@raftkv/fsm";
 import type { UsersView } from "@raftkv/fsm";
 import type { ClientLoad } from "@raftkv/protocol/internal";
-import { withoutPid } from "../../auth/client-label.js";
+import { PROCESS_ID } from "../../auth/client-label.js";
 import type { Login } from "../../auth/login.js";
 import { shownName } from "../../auth/names.js";
 
 /** Authors beyond this number share a single tally. */
 const AUTHORS_MAX = 1_000;
-/** Further processes with the default name count without their ids, so that short-lived ones crowd nobody out. */
+/** Beyond this many authors, a default name counts without its process id, so short-lived programs crowd nobody out. */
 const PROCESSES_MAX = 200;
 const ROUND_MS = 10_000;
 /** A full ledger forgets the authors that have been idle for this many rounds. */
@@ -51,8 +51,6 @@ export class LoadLedger {
   readonly #member: string;
   readonly #users: () => UsersView | null;
   readonly #tallies = new Map<string, Tally>();
-  /** The keys of the tallies whose names have a process id. */
-  readonly #processes = new Set<string>();
   readonly #overflowTally = new Tally({ user: null, name: null, address: null });
   #roundEndsAtMs = 0;
 
@@ -67,11 +65,9 @@ export class LoadLedger {
     const key = JSON.stringify([user, label]);
     let tally = this.#tallies.get(key);
     if (tally === undefined) {
+      if (this.#tallies.size >= PROCESSES_MAX && PROCESS_ID.test(label))
+        return this.tallyOf(login, label.replace(PROCESS_ID, ""));
       if (this.#tallies.size >= AUTHORS_MAX) return this.#overflowTally;
-      if (withoutPid(label) !== label) {
-        if (this.#processes.size >= PROCESSES_MAX) return this.tallyOf(login, withoutPid(label));
-        this.#processes.add(key);
-      }
       const { address, name } = splitLabel(label);
       tally = new Tally({ user: user === null ? null : shownName(user), name, address });
       this.#tallies.set(key, tally);
@@ -84,11 +80,11 @@ export class LoadLedger {
     if (nowMs < this.#roundEndsAtMs) return;
     this.#roundEndsAtMs = nowMs + ROUND_MS;
     this.round += 1;
-    const isFull = this.#tallies.size >= AUTHORS_MAX;
-    if (!isFull && this.#processes.size < PROCESSES_MAX) return;
-    for (const [key, { lastRound }] of this.#tallies)
-      if (this.round - lastRound > IDLE_ROUNDS && (this.#processes.delete(key) || isFull))
-        this.#tallies.delete(key);
+    const { size } = this.#tallies;
+    for (const [key, { author, lastRound }] of this.#tallies) {
+      const room = PROCESS_ID.test(author.name ?? "") ? PROCESSES_MAX : AUTHORS_MAX;
+      if (size >= room && this.round - lastRound > IDLE_ROUNDS) this.#tallies.delete(key);
+    }
   }
 
   list(): ClientLoad[] {
