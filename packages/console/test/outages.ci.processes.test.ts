@@ -9,6 +9,8 @@ const SINCE = /Out of date since \d\d:\d\d:\d\d/;
 const VIEWS = {
   "#/cluster": () => "The cluster is healthy.",
   "#/keys?key=motd": (round: number) => `motd-${round}`,
+  "#/keys": () => "motd",
+  "#/queues": () => "mail",
   "#/streams": (round: number) => `stream-${round}`,
   "#/streams?name=log": (round: number) => `record-${round}`,
   "#/queues?name=mail&state=waiting": (round: number) => `job-${round}`,
@@ -94,14 +96,14 @@ describeInBrowser("the console in an outage", () => {
 
   it("loads a folder that was opened while the node was down @long", async () => {
     const cluster = await startConsole();
-    await (await cluster.connect()).put("folder/key", "its value");
+    await (await cluster.connect()).put("folder/key", "stored text");
     const page = await openPage(urlOf(cluster, "#/keys"));
     await see(page, "folder/");
     await cluster.kill("n1");
     await page.getByRole("link", { name: "folder/" }).first().click();
     await see(page, "NO_ANSWER");
     await cluster.start("n1");
-    await see(page, "its value");
+    await see(page, "stored text");
   });
 
   it("names the lost majority although many reads wait for a leader @long", async () => {
