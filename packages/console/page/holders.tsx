@@ -41,7 +41,7 @@ export function Holders(loads: Loads) {
               <Table headings={HOLDER_HEADINGS}>
                 {holders.map((row) => (
                   <tr key={JSON.stringify([row.user, row.name, row.address])}>
-                    <td class="cut">
+                    <td>
                       <Escaped text={row.user ?? `${row.name}, ${row.address}`} />
                     </td>
                     {KINDS.map((kind) => (

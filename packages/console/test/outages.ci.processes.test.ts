@@ -37,6 +37,9 @@ describeInBrowser("the console in an outage", () => {
     const first = (await cluster.settled()).name;
     const own = first === "n1" ? "n2" : "n1";
     const others = cluster.names.filter((name) => name !== own);
+    const fillFor = async (round: number) =>
+      fill(await cluster.connect({ clientName: `program-${round}` }), round);
+    await fillFor(1);
     const views = await Promise.all(
       Object.entries(VIEWS).map(async ([view, textOf]) => {
         const page = await openPage(urlOf(cluster, view, own));
@@ -48,7 +51,6 @@ describeInBrowser("the console in an outage", () => {
     const inEachView = (check: (view: (typeof views)[number]) => Promise<void>) =>
       Promise.all(views.map(check));
     const expectFresh = async (round: number): Promise<void> => {
-      await fill(await cluster.connect({ clientName: `program-${round}` }), round);
       await inEachView(async ({ page, textOf }) => {
         await see(page, textOf(round));
         await page.locator(".outage, .stale, [role=alert]").first().waitFor({ state: "detached" });
@@ -73,6 +75,7 @@ describeInBrowser("the console in an outage", () => {
     await cluster.kill(own);
     await expectOutage("The node that serves this page does not answer.", []);
     await cluster.start(own);
+    await fillFor(2);
     await expectFresh(2);
 
     // The others elect a new leader, so the views of the data are rightly fresh again.
@@ -88,6 +91,7 @@ describeInBrowser("the console in an outage", () => {
     await see(pageOf("#/clients"), `The clients of ${others.join(", ")} are missing`);
     await expectAccessible(pageOf("#/members"));
     await cluster.start(...others);
+    await fillFor(3);
     await expectFresh(3);
     await inEachView(
       async ({ page }) => void expect(await page.evaluate("window.isFirstLoad")).to.equal(true),

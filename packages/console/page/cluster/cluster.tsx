@@ -1,7 +1,6 @@
 // The Cluster view: a verdict on the cluster's health, its members, the charts, and the latest events.
-import { capitalized } from "../../src/capitalized.js";
 import { call, useLoad } from "../parts/calls.js";
-import { clock, duration, number, size, time } from "../parts/format.js";
+import { capitalized, clock, duration, number, size, time } from "../parts/format.js";
 import { Await, Command, Empty, Facts, Panel } from "../parts/notices.js";
 import { Escaped } from "../parts/text.js";
 import { Charts } from "./charts.js";

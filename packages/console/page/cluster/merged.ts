@@ -1,6 +1,6 @@
-import { KEPT_SECONDS } from "../../src/cluster/curves.js";
 import type { State } from "./plot.js";
 
+const KEPT_SECONDS = 600;
 /** The estimate of a member's clock may move one of its marks by this much. */
 const DRIFT_SECONDS = 2;
 

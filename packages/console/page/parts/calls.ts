@@ -3,7 +3,7 @@ import { createContext } from "preact";
 import { useContext, useEffect, useRef, useState } from "preact/hooks";
 import type { ArgumentsOf, ResultOf } from "../../src/call.js";
 import type { CALLS } from "../../src/calls/calls.js";
-import { capitalized } from "../../src/capitalized.js";
+import { capitalized } from "./format.js";
 import { TICKET, currentTicket } from "./ticket.js";
 
 type Name = keyof typeof CALLS;
@@ -90,7 +90,7 @@ export function useRecovery(error: CallError | null, retry: () => void, loadedMs
     const own = { error, loadedMs };
     report((all) => [...all, own]);
     return whileMounted(async (signal) => {
-      signal.onabort = () => report((all) => all.filter((each) => each !== own));
+      signal.addEventListener("abort", () => report((all) => all.filter((each) => each !== own)));
       await pause(RETRY_MS);
       if (!signal.aborted) retry();
     });

@@ -3,7 +3,6 @@
 import type { NodeStatus } from "@raftkv/node";
 import { findingsOf } from "@raftkv/node/internal/light";
 import type { Finding } from "@raftkv/node/internal/light";
-import { capitalized } from "../capitalized.js";
 import type { Member } from "./members.js";
 
 /** This is the limit of contrib/prometheus/alerts.yaml. */
@@ -111,7 +110,7 @@ function allFindings(situation: Situation): Finding[] {
   );
   return [...linkFindings, ...otherFindings].map((finding) => ({
     ...finding,
-    reason: `${capitalized(finding.reason)}.`,
+    reason: sentence(finding.reason),
   }));
 }
 
@@ -193,4 +192,10 @@ function problemOfConnected({ isHeard, state, vitals }: Member, { members }: Sit
 export function certificateEndMs({ vitals }: Member): number | null {
   const ends = Object.values(vitals?.certificatesEndMs ?? {}).filter((endMs) => endMs !== null);
   return ends.length === 0 ? null : Math.min(...ends);
+}
+
+/** A node's messages are lowercase clauses. One that begins with a name keeps that name's spelling. */
+function sentence(clause: string): string {
+  const ordinaryFirstWord = /^(?:the|this|its?|no|an?|history|nothing|cannot)\b/;
+  return `${clause.replace(ordinaryFirstWord, (word) => word.charAt(0).toUpperCase() + word.slice(1))}.`;
 }
