@@ -78,20 +78,24 @@ async function retriesOf(
   revision: number,
   options: RequestOptions,
 ): Promise<Operation[]> {
+  const isIntact = await Promise.all(dead.map((kv) => hasData(context, kv, { ...options, revision })));
   await refreshWithin(context.clock, options);
-  const retries = await Promise.all(dead.map((kv) => retryOf(context, kv, { ...options, revision })));
-  return retries.filter((retry) => retry !== null);
+  return dead.filter((_, at) => isIntact[at]).map((kv) => retryOf(context, kv));
 }
 
-/** Returns the transaction that gives a dead job all its attempts again, or null if the job's data is damaged. */
-export async function retryOf(
-  source: JobSource,
+export async function hasData(
+  reader: QueueReader,
   dead: KeyValue<string>,
   options: GetOptions,
-): Promise<Operation | null> {
+): Promise<boolean> {
+  const id = dead.key.slice(reader.layout.dead.length);
+  return (await dataOf(reader, id, decodeJob(dead.value), options)) !== undefined;
+}
+
+/** Returns the transaction that gives a dead job all its attempts again. */
+export function retryOf(source: JobSource, dead: KeyValue<string>): Operation {
   const id = dead.key.slice(source.layout.dead.length);
   const stored = decodeJob(dead.value);
-  if ((await dataOf(source, id, stored, options)) === undefined) return null;
   const extras = { ...stored.extras, stack: undefined };
   const job = { ...stored, id, failed: 0, crashes: 0, error: null, diedAtMs: null, extras };
   return unlessChanged(dead, [del(dead.key), ...placement(source, job)]);

@@ -6,6 +6,7 @@ import {
   JOB_DEFAULTS,
   PRIORITIES,
   del,
+  hasData,
   jobWrites,
   pageOf,
   parsed,
@@ -62,7 +63,10 @@ const changeJob = defineCall({
     if (change === "damaged")
       throw new Refusal("INVALID_VALUE", "the stored job is damaged, so it cannot run again");
     if (change === null || (await commitEach(user, [change])) === 0)
-      throw new Refusal("JOB_NOT_FOUND", "the job has changed or was removed meanwhile, so nothing was done");
+      throw new Refusal(
+        "JOB_NOT_FOUND",
+        `the job ${JSON.stringify(given.id.toString())} has changed or was removed meanwhile, so nothing was done`,
+      );
     return {};
   },
 });
@@ -178,7 +182,8 @@ async function changeOf(
   if (action === "remove")
     return unlessChanged(kv, state === "done" ? [del(kv.key)] : removal(layout, id, name));
   const source = { ...queue, clock: DUE_AT_ONCE };
-  if (action === "retry" && state === "dead") return (await retryOf(source, kv, {})) ?? "damaged";
+  if (action === "retry" && state === "dead")
+    return (await hasData(queue, kv, {})) ? retryOf(source, kv) : "damaged";
   if (action !== "promote" || state !== "delayed") return null;
   if (decodeJob(kv.value).isDamaged === true) return "damaged";
   const { isMove, step } = promotionStep(source, { name, kv, delay: queue.get(layout.delay + name) }, HOLD);
