@@ -67,6 +67,29 @@ describeInBrowser("the console's changes", () => {
       expect(await page.locator("pre").innerText()).to.equal("new");
     });
 
+    it("knows its own save, although the text was changed and sent again meanwhile @long", async () => {
+      const { page, stored } = await open("#/keys?key=k", (client) => client.put("k", "old"));
+      await press(page, "Edit");
+      await valueField(page).fill("frist");
+      await loseReply(page, "put", async () => {
+        await press(page, "Save");
+        await see(page, "may have been made");
+        await valueField(page).fill("first");
+        await press(page, "Save");
+      });
+      await see(page, "Version 2");
+      await press(page, "Save");
+      await stored("k", "first");
+    });
+
+    it("does not take a permanent key for the expiring one that it was to create @long", async () => {
+      const { page } = await open("#/keys?prefix=k&new=1", (client) => client.put("k", ""));
+      await page.getByLabel("Time to live").fill("60");
+      await loseReply(page, "put", () => press(page, "Create"));
+      await press(page, "Create");
+      await see(page, "Look at it again");
+    });
+
     it("takes a repeated Create or Delete as done @long", async () => {
       const { client, page } = await open("#/keys?new=1");
       await page.getByLabel("Key", { exact: true }).fill("k");
@@ -177,6 +200,15 @@ describeInBrowser("the console's changes", () => {
     await page.getByLabel("Line ends").selectOption("LF");
     await press(page, "Save");
     await stored("k", "x\ny\na\nb");
+  });
+
+  it("keeps the line ends of lines that are moved within a value @long", async () => {
+    const { page, stored } = await open("#/keys?key=k", (client) => client.put("k", "a\r\nb\r\n"));
+    await press(page, "Edit");
+    for (const keys of ["Control+Home", "Shift+ArrowDown", "Control+X", "Control+End", "Control+V"])
+      await valueField(page).press(keys);
+    await press(page, "Save");
+    await stored("k", "b\r\na\r\n");
   });
 
   it("keeps the user's line ends through a conflict @long", async () => {

@@ -1,7 +1,6 @@
 // The forms of keys that have not been saved. They outlast a visit to another key or view, but never their user.
 import { useState } from "preact/hooks";
 import { toHex, toText } from "../parts/bytes.js";
-import { useSession } from "../parts/session.js";
 
 export interface Version {
   readonly value: string;
@@ -20,8 +19,8 @@ export interface Draft {
   readonly key: string;
   readonly ttl: string;
   readonly isTouched: boolean;
-  /** The value of the last save, by which the page knows its own change if the reply is lost. */
-  readonly sent: string | null;
+  /** The values of all saves over `base`, by which the page knows its own change if the reply is lost. */
+  readonly sent: readonly string[];
 }
 
 /** The drafts by their keys. A new key's draft has the empty name, which no key can have. */
@@ -41,7 +40,6 @@ export function keepDraftsOf(user: string | null): void {
 }
 
 export function useDraft(name: string): [Draft | null, (draft: Draft | null) => void] {
-  keepDraftsOf(useSession().user);
   const [draft, show] = useState(drafts.get(name) ?? null);
   const set = (next: Draft | null): void => {
     if (next === null) drafts.delete(name);
@@ -55,7 +53,7 @@ export function draftOf(base: Version, key = ""): Draft {
   const text = editableText(base.value);
   const content = { text: text ?? toHex(base.value), isHex: text === null };
   const lineEnd = text?.includes("\r\n") === true ? "\r\n" : "\n";
-  return { base, ...content, lineEnd, key, ttl: "", isTouched: false, sent: null };
+  return { base, ...content, lineEnd, key, ttl: "", isTouched: false, sent: [] };
 }
 
 /** Returns null if a text field cannot hold the value. */

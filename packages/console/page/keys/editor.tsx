@@ -10,7 +10,7 @@ import { Difference } from "./difference.js";
 import { draftOf, editableText, useDraft } from "./drafts.js";
 import type { Draft, Version } from "./drafts.js";
 import { LINE_END, endsIn, withLineEnds } from "./line-ends.js";
-import { useWrite } from "./write.js";
+import { write } from "./write.js";
 
 export const RECREATED =
   "The key is then created anew, without the lease or time to live that it may have had.";
@@ -69,17 +69,18 @@ function ValueField({
   setDraft: (draft: Draft) => void;
 }) {
   const { isHex, text } = draft;
-  const pasted = useRef("");
+  const [pasted, copied] = [useRef(""), useRef("")];
+  const noteCopy = ({ currentTarget: field }: { currentTarget: HTMLTextAreaElement }): void =>
+    void (copied.current = field.value.slice(field.selectionStart, field.selectionEnd));
   const ends = new Set(endsIn(text));
   const [end = draft.lineEnd] = ends;
   const isMixed = ends.size > 1 || end === "\r";
   const lineEnd = isMixed || isHex ? draft.lineEnd : end;
   const edit = (field: HTMLTextAreaElement, { inputType }: InputEvent): void => {
-    const edited = withLineEnds(
-      field,
-      { text, lineEnd },
-      inputType === "insertFromPaste" ? pasted.current : "",
-    );
+    // Lines that are moved within the field come back with the system's line ends, so they count as typed.
+    const isForeign =
+      inputType === "insertFromPaste" && pasted.current.replace(LINE_END, "\n") !== copied.current;
+    const edited = withLineEnds(field, { text, lineEnd }, isForeign ? pasted.current : "");
     setDraft({ ...draft, text: edited, lineEnd, isTouched: true });
   };
   const choose = (chosen: string): void =>
@@ -96,6 +97,8 @@ function ValueField({
           readOnly={isBusy}
           value={text.replace(LINE_END, "\n")}
           spellcheck={false}
+          onCopy={noteCopy}
+          onCut={noteCopy}
           onPaste={(event) => (pasted.current = event.clipboardData?.getData("text/plain") ?? "")}
           onInput={(event) => edit(event.currentTarget, event)}
         />
@@ -145,16 +148,15 @@ export function Editor({ current, draft, name, onSaved, setDraft }: EditorProps)
   const { error, isBusy, run } = useAction();
   const theirs = current ?? NOTHING;
   const hasConflict = theirs.modRevision !== draft.base.modRevision;
-  const isOwnChange = hasConflict && !isBusy && current?.value === draft.sent;
+  const isOwnChange = hasConflict && !isBusy && current !== null && draft.sent.includes(current.value);
   // A save whose reply was lost has arrived. Anything typed since then remains as an edit of that version.
   useEffect(() => {
-    if (isOwnChange) setDraft(bytesOf(draft) === draft.sent ? null : { ...draft, base: theirs, sent: null });
+    if (isOwnChange) setDraft(bytesOf(draft) === theirs.value ? null : { ...draft, base: theirs, sent: [] });
   }, [isOwnChange]);
-  const write = useWrite();
   const save = onSubmit(() =>
     run(async () => {
       const sent = valueOf(draft);
-      setDraft({ ...draft, sent });
+      setDraft({ ...draft, sent: [...draft.sent, sent] });
       await write(name, sent, draft.base.modRevision).finally(onSaved);
       setDraft(null);
     }),
@@ -179,7 +181,7 @@ export function Editor({ current, draft, name, onSaved, setDraft }: EditorProps)
           </p>
           {current === null && <p>{RECREATED}</p>}
           <Difference from={draft.base.value} to={theirs.value} />
-          <button type="button" onClick={() => setDraft({ ...draft, base: theirs, sent: null })}>
+          <button type="button" onClick={() => setDraft({ ...draft, base: theirs, sent: [] })}>
             Continue with my text
           </button>
         </div>
@@ -198,7 +200,6 @@ export function NewKey({ here, onChanged }: { here: Params; onChanged: () => voi
     onInput: ({ currentTarget }: { currentTarget: HTMLInputElement }) =>
       setDraft({ ...draft, [name]: currentTarget.value, isTouched: true }),
   });
-  const write = useWrite();
   const create = onSubmit(() =>
     run(async () => {
       const key = fromText(draft.key);

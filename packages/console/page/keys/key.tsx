@@ -11,7 +11,7 @@ import { Text, Value } from "../parts/text.js";
 import { draftOf, useDraft } from "./drafts.js";
 import { Editor } from "./editor.js";
 import { Versions } from "./versions.js";
-import { useWrite } from "./write.js";
+import { write } from "./write.js";
 
 export type Entry = NonNullable<Result<"get">["entry"]> & { readonly value: string };
 
@@ -49,7 +49,6 @@ export function Key({ closed, here, name, onChanged, revision }: KeyProps) {
     loaded.reload();
     onChanged();
   };
-  const write = useWrite();
   const restore = async (value: string, over: Entry | null): Promise<void> => {
     await write(name, value, over?.modRevision ?? 0).finally(changed);
     go("keys", { ...here, key: name });

@@ -97,7 +97,11 @@ export function RecentlyDeleted({
               <div class="bar">
                 <span class="grow" />
                 {revision !== 0 && <button onClick={() => setRevision(0)}>Newest</button>}
-                {next !== null && <button onClick={() => setRevision(next)}>Older</button>}
+                {next !== null && (
+                  <button class="turns-page" onClick={() => setRevision(next)}>
+                    Older
+                  </button>
+                )}
               </div>
             )}
           </>

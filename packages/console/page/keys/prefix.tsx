@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import { download, keyWords, toText } from "../parts/bytes.js";
 import { CallError, call, useLoad } from "../parts/calls.js";
 import type { Result } from "../parts/calls.js";
-import { useChange } from "../parts/change.js";
+import { change } from "../parts/change.js";
 import { counted, size } from "../parts/format.js";
 import { Command, Confirm, Problem } from "../parts/notices.js";
 import { Text } from "../parts/text.js";
@@ -45,7 +45,6 @@ export function DeletePrefix({ onClose, prefix }: PrefixProps) {
       "A key under this prefix has been written since the count, so nothing was deleted. Cancel, and ask again.",
     );
   };
-  const change = useChange();
   const isEmpty = async (): Promise<boolean> => {
     const left = await call("count", { prefix, from: "", revision: 0 });
     return left.count === 0 && left.next === null;
@@ -62,7 +61,7 @@ export function DeletePrefix({ onClose, prefix }: PrefixProps) {
       title={title}
       verb={revision === undefined || count === 0 ? null : `Delete ${keys}`}
       isDangerous
-      act={() => change(prefix, remove, isEmpty)}
+      act={() => change(["removePrefix", prefix], remove, isEmpty)}
       onClose={onClose}
     >
       <p>

@@ -2,7 +2,7 @@
 import { useState } from "preact/hooks";
 import { CallError, useLoad } from "../parts/calls.js";
 import type { Result } from "../parts/calls.js";
-import { useChange } from "../parts/change.js";
+import { change } from "../parts/change.js";
 import { counted, number } from "../parts/format.js";
 import { Confirm, Problem, Table } from "../parts/notices.js";
 import { Text } from "../parts/text.js";
@@ -50,7 +50,6 @@ export function Undo({ onClose, page, question }: { question: string; page: Page
   const [seen, setSeen] = useState(NOTHING);
   const [reverted, setReverted] = useState<number | null>(null);
   const { data: plan, error } = useLoad(question, (signal) => allPages(page, 0, setSeen, signal));
-  const change = useChange();
   const revert = async (): Promise<void> => {
     const done = await allPages(page, 1, ({ restored }) => setReverted(restored), null);
     if (done.skippedCount <= seen.skippedCount) return;
@@ -75,7 +74,7 @@ export function Undo({ onClose, page, question }: { question: string; page: Page
     <Confirm
       title={title}
       verb={plan === undefined || seen.restored === 0 ? null : `Revert ${keys}`}
-      act={() => change(question, revert, isReverted)}
+      act={() => change(["revert", question], revert, isReverted)}
       onClose={onClose}
     >
       {seen.preview.length > 0 && (

@@ -99,7 +99,11 @@ export function Versions<Current extends { value: string; modRevision: number }>
                 <div class="bar">
                   <span class="grow" />
                   {from !== null && <button onClick={() => setFrom(null)}>Newest</button>}
-                  {next !== null && <button onClick={() => setFrom(next)}>Older</button>}
+                  {next !== null && (
+                    <button class="turns-page" onClick={() => setFrom(next)}>
+                      Older
+                    </button>
+                  )}
                 </div>
               )}
             </>

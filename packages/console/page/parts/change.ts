@@ -1,38 +1,40 @@
 // What all changes share: a click acts once, and a lost reply is followed by a look at what has happened.
-import { useRef } from "preact/hooks";
 import { CallError } from "./calls.js";
 
-const UNKNOWN = ["NO_ANSWER", "OUTCOME_UNKNOWN"];
+export const UNKNOWN = ["NO_ANSWER", "OUTCOME_UNKNOWN"];
 const IN_DOUBT =
   "The attempt that got no answer may have been made, but something has changed since. Look at it again.";
+/** The changes whose replies were lost. They outlast their forms, as drafts do. */
+const inDoubt = new Set<string>();
 
 addEventListener("click", ignoreRepeatedPress, { capture: true });
 
 /** The second half of a double click would hit whatever the first has moved under the pointer, such as the next job. */
 function ignoreRepeatedPress(event: MouseEvent): void {
-  if (event.detail > 1 && (event.target as Element).closest("button") !== null) {
+  if (event.detail > 1 && (event.target as Element).closest("button:not(.turns-page)") !== null) {
     event.stopPropagation();
     event.preventDefault();
   }
 }
 
 /**
- * Returns a function that sends a change to `subject`. Once a reply has been lost, a failure no longer shows that
- * nothing was done, so `isMade` then reads back whether things are as the user wanted.
+ * Sends the change that `identity` describes. Once a reply has been lost, a failure no longer shows that nothing was
+ * done, so `isMade` then reads back whether things are as the user wanted.
  */
-export function useChange() {
-  const inDoubt = useRef(new Set<string>()).current;
-  return async (subject: string, send: () => Promise<unknown>, isMade: () => Promise<boolean>) => {
-    try {
-      await send();
-    } catch (error) {
-      const { code } = error as CallError;
-      if (UNKNOWN.includes(code)) inDoubt.add(subject);
-      if (!inDoubt.has(subject)) throw error;
-      const isOutdated = code === "CONFLICT" || code === "JOB_NOT_FOUND";
-      if (!(await isMade().catch(() => false)))
-        throw isOutdated ? new CallError("CONFLICT", IN_DOUBT) : error;
-    }
-    inDoubt.delete(subject);
-  };
+export async function change(
+  identity: unknown[],
+  send: () => Promise<unknown>,
+  isMade: () => Promise<boolean>,
+) {
+  const id = JSON.stringify(identity);
+  try {
+    await send();
+  } catch (error) {
+    const { code } = error as CallError;
+    if (UNKNOWN.includes(code)) inDoubt.add(id);
+    if (!inDoubt.has(id)) throw error;
+    const isOutdated = code === "CONFLICT" || code === "JOB_NOT_FOUND";
+    if (!(await isMade().catch(() => false))) throw isOutdated ? new CallError("CONFLICT", IN_DOUBT) : error;
+  }
+  inDoubt.delete(id);
 }

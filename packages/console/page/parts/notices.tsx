@@ -3,9 +3,8 @@ import type { ComponentChildren } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { isOutage, useAction } from "./calls.js";
 import type { CallError, Loaded } from "./calls.js";
+import { UNKNOWN } from "./change.js";
 import { Escaped } from "./text.js";
-
-const UNKNOWN = ["NO_ANSWER", "OUTCOME_UNKNOWN"];
 
 /** `isChange` says that the failed call was a write, which may have been applied if it got no answer. */
 export function Problem({ error, isChange = false }: { error: CallError | null; isChange?: boolean }) {

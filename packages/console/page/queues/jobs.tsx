@@ -4,7 +4,7 @@ import { useState } from "preact/hooks";
 import { toLossyText } from "../parts/bytes.js";
 import { call, useCall } from "../parts/calls.js";
 import type { CallError, Result, useAction } from "../parts/calls.js";
-import { useChange } from "../parts/change.js";
+import { change } from "../parts/change.js";
 import { counted, duration, time } from "../parts/format.js";
 import { Await, Confirm, Empty, Pager } from "../parts/notices.js";
 import { go, hrefOf } from "../parts/route.js";
@@ -153,14 +153,15 @@ function JobRow({
 }: Shared & { job: Job; seen: Seen; children: ComponentChildren }) {
   const [removed, setRemoved] = useState<(Seen & { state: State }) | null>(null);
   const { id, priority, state } = job;
-  const send = useChange();
-  const change = (action: Action, shown: Seen & { state: State }) => {
+  const act = (action: Action, shown: Seen & { state: State }) => {
     const isMade = () =>
       call("job", { ...queue, id }).then(
         (now) => action !== "remove" && now.job.state !== shown.state,
-        ({ code }: CallError) => code === "JOB_NOT_FOUND",
+        // A job that could run may be gone because it has run.
+        ({ code }: CallError) =>
+          code === "JOB_NOT_FOUND" && action === "remove" && ["dead", "done"].includes(shown.state),
       );
-    return send(action, () => call("changeJob", { ...queue, ...shown, id, action }), isMade);
+    return change([queue, id, action], () => call("changeJob", { ...queue, ...shown, id, action }), isMade);
   };
   const start = STARTS[state];
   return (
@@ -190,7 +191,7 @@ function JobRow({
           {start !== undefined && (
             <button
               disabled={isBusy}
-              onClick={() => run(() => change(start, { ...seen, state }).finally(onChange))}
+              onClick={() => run(() => act(start, { ...seen, state }).finally(onChange))}
             >
               {VERBS[start].one}
             </button>
@@ -207,7 +208,7 @@ function JobRow({
           }
           verb="Remove it"
           isDangerous
-          act={() => change("remove", removed)}
+          act={() => act("remove", removed)}
           onClose={() => (setRemoved(null), onChange())}
         >
           {state === "active" && <p>Its handler is told to stop, and its writes are discarded.</p>}
