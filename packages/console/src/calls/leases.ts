@@ -117,7 +117,9 @@ async function contendersOf(view: View, name: string) {
 }
 
 /** Returns a lock's "line": its first holders or its leader, and then its first waiters. It also counts both. */
-async function lineOf({ machine, store, viewer }: View, contenders: readonly KeyValue[]) {
+async function lineOf({ machine, store, viewer }: View, listed: readonly KeyValue[]) {
+  // Entries may go at any `await`, so all values are read before the first.
+  const contenders = listed.filter(({ key }) => store.get(key) !== null);
   const valueOf = (key: Uint8Array) => store.get(key)?.value ?? Buffer.alloc(0);
   const ahead: Contender[] = [];
   for (const { createRevision, key } of contenders) {
@@ -127,9 +129,9 @@ async function lineOf({ machine, store, viewer }: View, contenders: readonly Key
   }
   const [holding, waiting] = [contenders.slice(0, ahead.length), contenders.slice(ahead.length)];
   const line = [];
-  for (const entry of [...holding.slice(0, LINE.shown), ...waiting.slice(0, LINE.shown)]) {
+  const shown = [...holding.slice(0, LINE.shown), ...waiting.slice(0, LINE.shown)];
+  for (const [entry, bytes] of shown.map((each) => [each, valueOf(each.key)] as const)) {
     const { createRevision: token, key, lease } = entry;
-    const bytes = valueOf(key);
     const start = bytes.subarray(0, VALUE_BYTES);
     const [value, holders] = [byteString(start), holdersIn(start)];
     // A lock's entry says only how many holders it allows, and a candidate's has the value that it campaigns with.
@@ -145,7 +147,7 @@ async function lineOf({ machine, store, viewer }: View, contenders: readonly Key
       value: isLock ? "" : value,
       bytes: isLock ? 0 : bytes.length,
       sharing: holders === 1 ? null : holders === Infinity ? "as a reader" : `as one of up to ${holders}`,
-      stamp: written === undefined ? null : stampOf(written),
+      stamp: written?.revision === entry.modRevision ? stampOf(written) : null,
     });
   }
   return { line, holders: holding.length, waiters: waiting.length };

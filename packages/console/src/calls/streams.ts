@@ -201,13 +201,15 @@ function positionWithStream({ store }: View, latest: KeyValue): Position | null 
 function testOfPositions({ machine, store }: View, name: Uint8Array) {
   const currentId = machine.streams.info(name)?.id ?? 0;
   const all = { prefix: Buffer.alloc(0), after: null, limit: Infinity };
+  let liveIds: Set<number | null> | undefined;
   return async ({ kv: { modRevision: revision }, next, stream, timestampMs }: Position): Promise<boolean> => {
     if (stream === currentId) return true;
     if ((stream ?? 0) > currentId || revision < store.compactionFloor) return false;
+    liveIds ??= new Set(machine.streams.list(all).streams.map(({ id }) => id));
+    if (liveIds.has(stream)) return false;
     const range = { start: chunkRange(name).start, end: chunkKey(name, next) };
     const [chunk] = (await store.range({ range, revision, order: "descending", limit: 1 })).entries;
-    if (chunk === undefined || decodeChunk(chunk.value).timestampMs !== timestampMs) return false;
-    return machine.streams.list(all).streams.every(({ id }) => id !== stream);
+    return chunk !== undefined && decodeChunk(chunk.value).timestampMs === timestampMs;
   };
 }
 
