@@ -8,6 +8,7 @@ import { Login } from "./login.js";
 import { Members } from "./members.js";
 import { FailedLoads, useCall } from "./parts/calls.js";
 import type { FailedLoad, Result } from "./parts/calls.js";
+import { noteMove } from "./parts/change.js";
 import { clock } from "./parts/format.js";
 import { Empty } from "./parts/notices.js";
 import { hrefOf, useRoute } from "./parts/route.js";
@@ -101,6 +102,7 @@ function troubleOf(session: Result<"session"> | undefined, [failed]: FailedLoad[
 }
 
 function Outage({ others, reason, sinceMs }: { others: Session["others"]; reason: string; sinceMs: number }) {
+  useEffect(() => (noteMove(), noteMove), []);
   return (
     <aside class="outage" aria-label="Outage">
       <p role="alert">

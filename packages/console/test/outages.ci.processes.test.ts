@@ -88,6 +88,7 @@ describeInBrowser("the console in an outage", () => {
     for (const name of others) if (name !== first) await cluster.kill(name);
     await expectOutage(`${own} knows no leader.`, ["#/cluster", "#/clients"]);
     await see(pageOf("#/cluster"), "The cluster has no majority.");
+    await pageOf("#/cluster").locator(".chart strong").first().getByText("–").waitFor();
     await see(pageOf("#/clients"), `The clients of ${others.join(", ")} are missing`);
     await expectAccessible(pageOf("#/members"));
     await cluster.start(...others);
@@ -108,6 +109,27 @@ describeInBrowser("the console in an outage", () => {
     await see(page, "NO_ANSWER");
     await cluster.start("n1");
     await see(page, "stored text");
+    await cluster.kill("n1");
+    await page.getByRole("button", { name: "Refresh" }).click();
+    await page.waitForEvent("requestfailed", (request) => request.url().endsWith("/browse"));
+    expect(await page.getByText("stored text").count(), "the rows that were loaded").to.equal(1);
+  });
+
+  it("takes no click on a job for one that was aimed before the bar has moved the list @long", async () => {
+    const cluster = await startConsole();
+    await (await cluster.connect()).queue("mail").add(1);
+    const page = await openPage(urlOf(cluster, "#/queues?name=mail"));
+    await see(page, "Remove…");
+    const setClock = (ms: number) => page.evaluate(`performance.now = () => ${ms}; null`);
+    await setClock(1e6);
+    await cluster.kill("n1");
+    await bar(page).waitFor();
+    await page.waitForEvent("requestfailed");
+    await page.getByText("Remove…").click();
+    expect(await page.locator("dialog").count()).to.equal(0);
+    await setClock(2e6);
+    await page.getByText("Remove…").click();
+    await page.locator("dialog").waitFor();
   });
 
   it("names the lost majority although many reads wait for a leader @long", async () => {

@@ -3,6 +3,8 @@ import { clock, number } from "../parts/format.js";
 import { Plot, latency } from "./plot.js";
 import type { State } from "./plot.js";
 
+/** An older point is not shown as the present load. */
+const RECENT_SECONDS = 5;
 /** `columns` are indices into a point, the tuple of one second's figures. A latency has two: median and p99. */
 const CHARTS = [
   { title: "Writes per second", columns: [1] },
@@ -50,7 +52,7 @@ interface ChartProps {
   readonly onCursor: (second: number | null) => void;
 }
 
-function Chart({ columns, cursorSecond, onCursor, state: { marks, points }, title }: ChartProps) {
+function Chart({ columns, cursorSecond, onCursor, state: { marks, points, stampMs }, title }: ChartProps) {
   const holder = useRef<HTMLDivElement>(null);
   const plot = useRef<Plot | null>(null);
   const isLatency = columns.length > 1;
@@ -67,7 +69,8 @@ function Chart({ columns, cursorSecond, onCursor, state: { marks, points }, titl
     plot.current?.show([drawn.map(([second]) => second), ...series], marks);
   }, [points, marks]);
   const hovered = points.find(([second]) => second === cursorSecond);
-  const values = columns.map((column) => (hovered ?? points.at(-1))?.[column] ?? null);
+  const latest = points.findLast(([second]) => second > stampMs / 1000 - RECENT_SECONDS);
+  const values = columns.map((column) => (hovered ?? latest)?.[column] ?? null);
   return (
     <section class="panel chart">
       <div class="chart-head">

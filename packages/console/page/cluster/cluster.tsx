@@ -1,6 +1,6 @@
 // The Cluster view: a verdict on the cluster's health, its members, the charts, and the latest events.
 import { call, useLoad } from "../parts/calls.js";
-import { capitalized, clock, duration, number, size, time } from "../parts/format.js";
+import { clock, duration, number, size, time } from "../parts/format.js";
 import { Await, Command, Empty, Facts, Panel } from "../parts/notices.js";
 import { Escaped } from "../parts/text.js";
 import { Charts } from "./charts.js";
@@ -64,7 +64,7 @@ function Findings({ findings }: Pick<State, "findings">) {
     <section class="panel findings" aria-label="What to do">
       {findings.map(({ about, advice, level, reason, title }) => (
         <div key={title} class={`finding ${level}`}>
-          <h2>{about === null ? capitalized(title) : title}</h2>
+          <h2>{about === null ? title.charAt(0).toUpperCase() + title.slice(1) : title}</h2>
           <p>
             <WithCommands text={reason} />
           </p>

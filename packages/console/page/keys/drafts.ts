@@ -1,6 +1,7 @@
 // The forms of keys that have not been saved. They outlast a visit to another key or view, but never their user.
 import { useState } from "preact/hooks";
 import { toHex, toText } from "../parts/bytes.js";
+import { inDoubt } from "../parts/change.js";
 
 export interface Version {
   readonly value: string;
@@ -35,7 +36,7 @@ export function hasTyped(): boolean {
 
 /** Discards the drafts if they are another user's. */
 export function keepDraftsOf(user: string | null): void {
-  if (user !== owner) drafts.clear();
+  if (user !== owner) for (const kept of [drafts, inDoubt]) kept.clear();
   owner = user;
 }
 

@@ -97,6 +97,7 @@ function ValueField({
           readOnly={isBusy}
           value={text.replace(LINE_END, "\n")}
           spellcheck={false}
+          onBlur={() => (copied.current = "")}
           onCopy={noteCopy}
           onCut={noteCopy}
           onPaste={(event) => (pasted.current = event.clipboardData?.getData("text/plain") ?? "")}

@@ -50,7 +50,12 @@ export function useListing(place: Place, round: number) {
           listing = { ...listing, ...change };
           if (!signal.aborted) setState({ id, listing });
         };
-        const fail = (error: unknown): void => show({ error: error as CallError, isDone: true });
+        // The rows of an earlier round stay in view.
+        const fail = (error: unknown): void => {
+          const failure = { error: error as CallError, isDone: true };
+          if (!signal.aborted)
+            setState((old) => ({ id, listing: { ...(old.id === id ? old.listing : EMPTY), ...failure } }));
+        };
         const counting = new Set<Row>();
         const countOn = async (row: Row, max: number): Promise<void> => {
           if (row.kind !== "folder" || counting.has(row)) return;

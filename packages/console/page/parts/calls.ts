@@ -3,7 +3,6 @@ import { createContext } from "preact";
 import { useContext, useEffect, useRef, useState } from "preact/hooks";
 import type { ArgumentsOf, ResultOf } from "../../src/call.js";
 import type { CALLS } from "../../src/calls/calls.js";
-import { capitalized } from "./format.js";
 import { TICKET, currentTicket } from "./ticket.js";
 
 type Name = keyof typeof CALLS;
@@ -11,7 +10,8 @@ export type Arguments<Of extends Name> = ArgumentsOf<(typeof CALLS)[Of]>;
 export type Result<Of extends Name> = ResultOf<(typeof CALLS)[Of]>;
 
 const TIMEOUT_MS = 30_000;
-const RETRY_MS = 1_000;
+/** A node that is too busy gets a longer rest than one that is gone. */
+const RETRY_MS = { gone: 1_000, busy: 5_000 };
 /**
  * A slow call is polled less often, so that a page adds little to its node's load. The interval grows by `factor` times
  * the call's duration, and by at most `pauseMsMax`.
@@ -63,7 +63,7 @@ export async function call<Of extends Name>(
     string,
     string
   >;
-  throw new CallError(code, `${capitalized(error)}.`);
+  throw new CallError(code, `${error}.`);
 }
 
 export interface Loaded<Data> {
@@ -91,7 +91,7 @@ export function useRecovery(error: CallError | null, retry: () => void, loadedMs
     report((all) => [...all, own]);
     return whileMounted(async (signal) => {
       signal.addEventListener("abort", () => report((all) => all.filter((each) => each !== own)));
-      await pause(RETRY_MS);
+      await pause(error.code === "OVERLOADED" || error.code === "TIMEOUT" ? RETRY_MS.busy : RETRY_MS.gone);
       if (!signal.aborted) retry();
     });
   }, [error]);

@@ -5,13 +5,25 @@ export const UNKNOWN = ["NO_ANSWER", "OUTCOME_UNKNOWN"];
 const IN_DOUBT =
   "The attempt that got no answer may have been made, but something has changed since. Look at it again.";
 /** The changes whose replies were lost. They outlast their forms, as drafts do. */
-const inDoubt = new Set<string>();
+export const inDoubt = new Set<string>();
+/** Nobody who aims at a button reacts to its move in less than this. */
+const REACTION_MS = 500;
+let movedMs = -Infinity;
 
-addEventListener("click", ignoreRepeatedPress, { capture: true });
+addEventListener("click", ignoreMisplacedPress, { capture: true });
 
-/** The second half of a double click would hit whatever the first has moved under the pointer, such as the next job. */
-function ignoreRepeatedPress(event: MouseEvent): void {
-  if (event.detail > 1 && (event.target as Element).closest("button:not(.turns-page)") !== null) {
+export function noteMove(): void {
+  movedMs = performance.now();
+}
+
+/**
+ * The second half of a double click would hit whatever the first has moved under the pointer, such as the next job. So
+ * would a click just after the outage's bar has moved the view.
+ */
+function ignoreMisplacedPress(event: MouseEvent): void {
+  const hits = (selector: string): boolean => (event.target as Element).closest(selector) !== null;
+  const hasMoved = performance.now() - movedMs < REACTION_MS;
+  if ((event.detail > 1 && hits("button:not(.turns-page)")) || (hasMoved && hits(".actions button"))) {
     event.stopPropagation();
     event.preventDefault();
   }

@@ -1,7 +1,5 @@
 const NUMBER = new Intl.NumberFormat("en");
 const SIZE_UNITS = ["B", "KiB", "MiB", "GiB", "TiB"];
-const ORDINARY_FIRST_WORD =
-  /^(?:the|this|there|its?|no|an?|only|history|record|nothing|somebody|cannot)(?= )/;
 const TIME_UNITS = [
   ["d", 86_400_000],
   ["h", 3_600_000],
@@ -15,11 +13,6 @@ export function number(value: number): string {
 
 export function counted(count: number, noun: string): string {
   return `${number(count)} ${noun}${count === 1 ? "" : "s"}`;
-}
-
-/** A node's messages are lowercase clauses. One that may begin with a name keeps its spelling. */
-export function capitalized(clause: string): string {
-  return clause.replace(ORDINARY_FIRST_WORD, (word) => word.charAt(0).toUpperCase() + word.slice(1));
 }
 
 export function size(bytes: number): string {

@@ -35,8 +35,8 @@ export function Consumers({ name }: { name: string }) {
     }
     return { ...found, isComplete: true };
   };
-  // The search is repeated to find consumers that start later, unless it reads all keys.
-  const { data, error, reload } = useLoad([name, prefix], find, prefix === "" ? 0 : POLL_MS, true);
+  // The search is repeated to find consumers that start later, unless a prefix has lifted its limits.
+  const { data, error, reload } = useLoad([name, prefix], find, prefix === null ? POLL_MS : 0, true);
   const { isComplete, keys, searched } = data ?? progress;
   const search = onSubmit((fields) => {
     setPrefix(fromText(fields["prefix"] ?? ""));
