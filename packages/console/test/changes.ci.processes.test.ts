@@ -211,6 +211,26 @@ describeInBrowser("the console's changes", () => {
     await stored("k", "b\r\na\r\n");
   });
 
+  it("has the earlier line ends again after an undo @long", async () => {
+    const { page, stored } = await open("#/keys?key=k", (client) => client.put("k", "a\nb\r\nc\n"));
+    await press(page, "Edit");
+    await valueField(page).press("Control+A");
+    await paste(page, "x\r\ny\r\n");
+    for (const keys of [
+      "Control+Z",
+      "Control+A",
+      "Control+X",
+      "Control+V",
+      "Backspace",
+      "Control+Z",
+      "Control+End",
+      "z",
+    ])
+      await valueField(page).press(keys);
+    await press(page, "Save");
+    await stored("k", "a\nb\r\nc\nz");
+  });
+
   it("keeps the user's line ends through a conflict @long", async () => {
     for (const [mine, theirs] of [
       ["\r\n", "\n"],

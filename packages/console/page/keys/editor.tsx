@@ -72,6 +72,9 @@ function ValueField({
   const [pasted, copied] = [useRef(""), useRef("")];
   const noteCopy = ({ currentTarget: field }: { currentTarget: HTMLTextAreaElement }): void =>
     void (copied.current = field.value.slice(field.selectionStart, field.selectionEnd));
+  const shown = text.replace(LINE_END, "\n");
+  /** The real texts from before changes of line ends, by what the field showed. An undo returns to one of them. */
+  const earlier = useRef(new Map<string, string>()).current;
   const ends = new Set(endsIn(text));
   const [end = draft.lineEnd] = ends;
   const isMixed = ends.size > 1 || end === "\r";
@@ -80,11 +83,17 @@ function ValueField({
     // Lines that are moved within the field come back with the system's line ends, so they count as typed.
     const isForeign =
       inputType === "insertFromPaste" && pasted.current.replace(LINE_END, "\n") !== copied.current;
-    const edited = withLineEnds(field, { text, lineEnd }, isForeign ? pasted.current : "");
+    const isReturn = !isForeign && /^history|Paste$/.test(inputType);
+    const edited =
+      (isReturn ? earlier.get(field.value) : undefined) ??
+      withLineEnds(field, { text, lineEnd }, isForeign ? pasted.current : "");
+    if (earlier.has(shown) || endsIn(edited).join() !== endsIn(text).join()) earlier.set(shown, text);
     setDraft({ ...draft, text: edited, lineEnd, isTouched: true });
   };
-  const choose = (chosen: string): void =>
+  const choose = (chosen: string): void => {
+    earlier.clear();
     setDraft({ ...draft, text: text.replace(LINE_END, chosen), lineEnd: chosen, isTouched: true });
+  };
   const settled = useSettled(draft);
   const facts = useMemo(() => factsOf(settled), [settled]);
   const wasJson = useMemo(() => isJson(toText(draft.base.value)), [draft.base.value]);
@@ -95,7 +104,7 @@ function ValueField({
         <textarea
           rows={12}
           readOnly={isBusy}
-          value={text.replace(LINE_END, "\n")}
+          value={shown}
           spellcheck={false}
           onBlur={() => (copied.current = "")}
           onCopy={noteCopy}
