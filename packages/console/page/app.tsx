@@ -28,6 +28,8 @@ const VIEWS = [
 ];
 /** The session's check notices an outage in any view. It may have to wait for the end of a read, which takes 5 s. */
 const SESSION = { everyMs: 2_000, timeoutMs: 7_000 };
+/** The bar moves the view, so it waits for an election to end. The view turns grey at once. */
+const ELECTION_MS = 3_000;
 
 export function App() {
   const route = useRoute();
@@ -50,8 +52,15 @@ export function App() {
     view?.needsNoLeader && error === null && data?.state === "admitted" && failedLoads.length === 0;
   const isStale = trouble !== null && isServed !== true;
   const lastFreshMs = useRef(Infinity);
-  if (!isStale) lastFreshMs.current = loadedMs;
-  const sinceMs = Math.min(lastFreshMs.current, ...failedLoads.map((load) => load.loadedMs));
+  lastFreshMs.current = isStale
+    ? Math.min(lastFreshMs.current, ...failedLoads.map((load) => load.loadedMs))
+    : loadedMs;
+  const [hasLasted, setLasted] = useState(false);
+  useEffect(() => {
+    const timer = setTimeout(() => setLasted(trouble !== null), trouble === null ? 0 : ELECTION_MS);
+    return () => clearTimeout(timer);
+  }, [trouble === null]);
+  const isOutage = trouble !== null && (hasLasted || error !== null || data?.state === "noData");
   const others = data?.state === "noData" && data.others.length > 0 ? data.others : (session?.others ?? []);
   return (
     <>
@@ -73,7 +82,9 @@ export function App() {
           </>
         )}
       </header>
-      {trouble !== null && <Outage reason={trouble} others={others} sinceMs={isStale ? sinceMs : Infinity} />}
+      {isOutage && (
+        <Outage reason={trouble} others={others} sinceMs={isStale ? lastFreshMs.current : Infinity} />
+      )}
       <main>
         {isStranger && <Login hasEnded={session !== null} onDone={reload} />}
         {session !== null && (

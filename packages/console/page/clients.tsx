@@ -18,7 +18,7 @@ function Loads() {
         <div class="stack">
           {missing.length > 0 && (
             <p class="notice" role="status">
-              The clients of {missing.join(", ")} are missing. A member must be up, and run 0.4.0 or later.
+              The clients of {missing.join(", ")} are missing.
             </p>
           )}
           <Panel title="Now, per second">

@@ -31,8 +31,7 @@ export function Holders(loads: Loads) {
           <Panel title="Who holds what">
             {missing.length > 0 && (
               <p class="notice" role="status">
-                The connections and watches at {missing.join(", ")} are missing. A member must be up, and run
-                0.6.0 or later.
+                The connections and watches at {missing.join(", ")} are missing.
               </p>
             )}
             {holders.length === 0 ? (

@@ -93,7 +93,9 @@ function MemberList() {
                 </td>
                 <td class="mono cut wide-only">{member.client}</td>
                 <td class="mono cut wide-only">{member.peer}</td>
-                <td class="number wide-only">{member.lag === null ? "" : number(member.lag)}</td>
+                <td class="number wide-only">
+                  {member.lag === null || member.alive === false ? "" : number(member.lag)}
+                </td>
                 <td class="number">{action(member)}</td>
               </tr>
             ))}

@@ -11,6 +11,7 @@ import { Text } from "../parts/text.js";
 const LIMIT = { searchedUnasked: 20_000, bytesUnasked: 16 * 1024 * 1024, consumers: 25 };
 const NOTHING = { keys: [] as string[], searched: 0, isComplete: undefined as boolean | undefined };
 const POLL_MS = 3_000;
+const SEARCH_EVERY_MS = 10_000;
 
 export function Consumers({ name }: { name: string }) {
   const [prefix, setPrefix] = useState<string | null>(null);
@@ -36,7 +37,7 @@ export function Consumers({ name }: { name: string }) {
     return { ...found, isComplete: true };
   };
   // The search is repeated to find consumers that start later, unless a prefix has lifted its limits.
-  const { data, error, reload } = useLoad([name, prefix], find, prefix === null ? POLL_MS : 0, true);
+  const { data, error, reload } = useLoad([name, prefix], find, prefix === null ? SEARCH_EVERY_MS : 0, true);
   const { isComplete, keys, searched } = data ?? progress;
   const search = onSubmit((fields) => {
     setPrefix(fromText(fields["prefix"] ?? ""));
