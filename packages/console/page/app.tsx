@@ -28,7 +28,7 @@ const VIEWS = [
 ];
 /** The session's check notices an outage in any view. It may have to wait for the end of a read, which takes 5 s. */
 const SESSION = { everyMs: 2_000, timeoutMs: 7_000 };
-/** The bar moves the view, so it waits for an election to end. The view turns grey at once. */
+/** The bar moves the view, so it waits for an election to end. A stale view turns grey at once. */
 const ELECTION_MS = 3_000;
 
 export function App() {
@@ -60,7 +60,9 @@ export function App() {
     const timer = setTimeout(() => setLasted(trouble !== null), trouble === null ? 0 : ELECTION_MS);
     return () => clearTimeout(timer);
   }, [trouble === null]);
-  const isOutage = trouble !== null && (hasLasted || error !== null || data?.state === "noData");
+  const hasBar = useRef(false);
+  hasBar.current =
+    trouble !== null && (hasBar.current || hasLasted || error !== null || data?.state === "noData");
   const others = data?.state === "noData" && data.others.length > 0 ? data.others : (session?.others ?? []);
   return (
     <>
@@ -82,7 +84,7 @@ export function App() {
           </>
         )}
       </header>
-      {isOutage && (
+      {trouble !== null && hasBar.current && (
         <Outage reason={trouble} others={others} sinceMs={isStale ? lastFreshMs.current : Infinity} />
       )}
       <main>

@@ -9,12 +9,15 @@ const DRIFT_SECONDS = 2;
  * second before the last start counts only if it adds requests. A second without a point is unknown.
  */
 export function merged(previous: State | undefined, next: State): State {
-  const lost = next.members.filter(({ figures, role }) => figures === null && role !== "unstarted").length;
+  const started = next.members.filter(({ role }) => role !== "unstarted");
+  const voters = started.filter(({ role }) => role !== "learner");
+  const isAnyLost = started.some(({ figures }) => figures === null);
+  const isCutOff = voters.filter(({ figures }) => figures === null).length > voters.length / 2;
   const lastStart = next.marks.find(({ kind }) => kind === "start")?.second ?? 0;
-  const knownFrom = previous === undefined && lost > 0 ? Infinity : lastStart;
+  const knownFrom = previous === undefined && isAnyLost ? Infinity : lastStart;
   const points = new Map(previous?.points.map((point) => [point[0], point]));
-  // A node that is cut off does not know what the majority serves.
-  for (const point of lost > next.members.length / 2 ? [] : next.points) {
+  // A node that is cut off does not know what the majority serves, so its curves stop.
+  for (const point of isCutOff && previous !== undefined ? [] : next.points) {
     const [second, writes, reads] = point;
     const [, drawnWrites = 0, drawnReads = 0] = points.get(second) ?? [];
     if (second >= knownFrom || writes + reads > drawnWrites + drawnReads) points.set(second, point);

@@ -73,8 +73,8 @@ function ValueField({
   const noteCopy = ({ currentTarget: field }: { currentTarget: HTMLTextAreaElement }): void =>
     void (copied.current = field.value.slice(field.selectionStart, field.selectionEnd));
   const shown = text.replace(LINE_END, "\n");
-  /** The real texts from before changes of line ends, by what the field showed. An undo returns to one of them. */
-  const earlier = useRef(new Map<string, string>()).current;
+  /** The drafts from before changes of line ends, by what the field showed. An undo returns to one of them. */
+  const earlier = useRef(new Map<string, Draft>()).current;
   const ends = new Set(endsIn(text));
   const [end = draft.lineEnd] = ends;
   const isMixed = ends.size > 1 || end === "\r";
@@ -83,12 +83,10 @@ function ValueField({
     // Lines that are moved within the field come back with the system's line ends, so they count as typed.
     const isForeign =
       inputType === "insertFromPaste" && pasted.current.replace(LINE_END, "\n") !== copied.current;
-    const isReturn = !isForeign && /^history|Paste$/.test(inputType);
-    const edited =
-      (isReturn ? earlier.get(field.value) : undefined) ??
-      withLineEnds(field, { text, lineEnd }, isForeign ? pasted.current : "");
-    if (earlier.has(shown) || endsIn(edited).join() !== endsIn(text).join()) earlier.set(shown, text);
-    setDraft({ ...draft, text: edited, lineEnd, isTouched: true });
+    const before = !isForeign && /^history|Paste$/.test(inputType) ? earlier.get(field.value) : undefined;
+    const edited = before?.text ?? withLineEnds(field, { text, lineEnd }, isForeign ? pasted.current : "");
+    if (earlier.has(shown) || endsIn(edited).join() !== endsIn(text).join()) earlier.set(shown, draft);
+    setDraft({ ...draft, text: edited, lineEnd: before?.lineEnd ?? lineEnd, isTouched: true });
   };
   const choose = (chosen: string): void => {
     earlier.clear();
@@ -106,7 +104,6 @@ function ValueField({
           readOnly={isBusy}
           value={shown}
           spellcheck={false}
-          onBlur={() => (copied.current = "")}
           onCopy={noteCopy}
           onCut={noteCopy}
           onPaste={(event) => (pasted.current = event.clipboardData?.getData("text/plain") ?? "")}
