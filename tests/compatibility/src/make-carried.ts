@@ -8,6 +8,7 @@ import { RELEASES, carried } from "./releases.js";
 import type { Release } from "./releases.js";
 import { runTool } from "./run-tool.js";
 import { ARCHIVE } from "./stored/carried.js";
+import { REPLAY_ARCHIVE, writeReplay } from "./stored/replay.js";
 import { writeStored } from "./stored/write.js";
 import { PARTS, recordedFacts } from "./surface/parts.js";
 
@@ -26,11 +27,11 @@ async function makeSurface(release: Release): Promise<void> {
   }
 }
 
-async function makeStored(release: Release): Promise<void> {
+async function makeArchive(release: Release, name: string, write: typeof writeStored): Promise<void> {
   const folder = temporaryDirectory();
-  const archive = carried(release, ARCHIVE);
+  const archive = carried(release, name);
   try {
-    await writeStored(await releasedBuild(release), release, folder);
+    await write(await releasedBuild(release), release, folder);
     const owners = ["--owner=0", "--group=0", "--numeric-owner"];
     await runTool("tar", [...owners, "-czf", archive, ...readdirSync(folder)], folder);
     console.log(archive);
@@ -39,13 +40,19 @@ async function makeStored(release: Release): Promise<void> {
   }
 }
 
-const [version, what, ...more] = process.argv.slice(2);
+const MAKERS = new Map([
+  ["surface", makeSurface],
+  ["stored", (release) => makeArchive(release, ARCHIVE, writeStored)],
+  ["replay", (release) => makeArchive(release, REPLAY_ARCHIVE, writeReplay)],
+]);
+
+const [version, what = "", ...more] = process.argv.slice(2);
 const release = RELEASES.find((one) => one.version === version);
-const make = what === "surface" ? makeSurface : what === "stored" ? makeStored : null;
+const make = MAKERS.get(what);
 const obstacle = release === undefined ? null : whyNoReleasedBuild(release);
-if (release === undefined || make === null || more.length > 0 || obstacle !== null) {
+if (release === undefined || make === undefined || more.length > 0 || obstacle !== null) {
   const versions = RELEASES.map((one) => one.version).join("|");
-  console.error(`error: ${obstacle ?? `say what to make: ${versions} surface|stored`}`);
+  console.error(`error: ${obstacle ?? `say what to make: ${versions} ${[...MAKERS.keys()].join("|")}`}`);
   process.exitCode = 2;
 } else {
   mkdirSync(carried(release, ""), { recursive: true });

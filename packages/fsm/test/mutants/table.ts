@@ -44,6 +44,14 @@ export const MUTANTS: readonly Mutant[] = [
     "Math.min(quota[limit], ",
     "Math.min(Infinity, ",
   ]),
+  ofQuotas("F1", "an entry of log formats 10 to 12 cannot be judged", [
+    "new LegacyEffect(format)",
+    "new (LegacyEffect.prototype as unknown as typeof LegacyEffect)(format)",
+  ]),
+  mutant("F1", "the first entries of a log replay under today's rules", "state/settings.ts", [
+    "  logFormat: LOG_FORMAT_BASE,",
+    "  logFormat: LOG_FORMAT_BASE + 13,",
+  ]),
   ofQuotas("F1", "an entry of log format 12 is judged by today's rule", [
     "format >= STEPS_FORMAT",
     "format >= STEPS_FORMAT - 1",

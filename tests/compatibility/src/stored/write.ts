@@ -96,7 +96,7 @@ export async function writeStored(build: Build, release: Release, folder: string
 }
 
 /** Performs every kind of write, and returns the last revision. */
-async function writeRound(library: typeof Library, client: Client, round: number): Promise<number> {
+export async function writeRound(library: typeof Library, client: Client, round: number): Promise<number> {
   const { compare, del, get, put } = library;
   const keyAt = (at: number): string => `key/${String(at).padStart(4, "0")}`;
   // Concurrent puts are stored as packs.
