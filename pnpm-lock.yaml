@@ -214,6 +214,12 @@ importers:
         specifier: ^8.18.2
         version: 8.18.2
 
+  packages/base:
+    devDependencies:
+      '@raftkv/kit':
+        specifier: workspace:*
+        version: link:../../tests/kit
+
   packages/checker:
     devDependencies:
       '@raftkv/kit':
@@ -289,6 +295,9 @@ importers:
 
   packages/client:
     dependencies:
+      '@raftkv/base':
+        specifier: workspace:*
+        version: link:../base
       '@raftkv/protocol':
         specifier: workspace:*
         version: link:../protocol
@@ -314,6 +323,9 @@ importers:
 
   packages/console:
     dependencies:
+      '@raftkv/base':
+        specifier: workspace:*
+        version: link:../base
       '@raftkv/client':
         specifier: workspace:*
         version: link:../client
@@ -351,6 +363,9 @@ importers:
 
   packages/etcd:
     dependencies:
+      '@raftkv/base':
+        specifier: workspace:*
+        version: link:../base
       '@raftkv/fsm':
         specifier: workspace:*
         version: link:../fsm
@@ -373,6 +388,9 @@ importers:
 
   packages/fsm:
     dependencies:
+      '@raftkv/base':
+        specifier: workspace:*
+        version: link:../base
       '@raftkv/store':
         specifier: workspace:*
         version: link:../store
@@ -399,6 +417,9 @@ importers:
 
   packages/node:
     dependencies:
+      '@raftkv/base':
+        specifier: workspace:*
+        version: link:../base
       '@raftkv/fsm':
         specifier: workspace:*
         version: link:../fsm
@@ -442,19 +463,25 @@ importers:
 
   packages/protocol:
     dependencies:
+      '@raftkv/base':
+        specifier: workspace:*
+        version: link:../base
       msgpackr:
         specifier: 2.1.3
         version: 2.1.3
-      raft-ts:
-        specifier: workspace:*
-        version: link:../raft
     devDependencies:
       '@raftkv/kit':
         specifier: workspace:*
         version: link:../../tests/kit
+      raft-ts:
+        specifier: workspace:*
+        version: link:../raft
 
   packages/raft:
     dependencies:
+      '@raftkv/base':
+        specifier: workspace:*
+        version: link:../base
       fs-native-extensions:
         specifier: 1.5.1
         version: 1.5.1
@@ -478,6 +505,9 @@ importers:
 
   packages/store:
     dependencies:
+      '@raftkv/base':
+        specifier: workspace:*
+        version: link:../base
       level:
         specifier: ^10.0.0
         version: 10.0.0
@@ -638,6 +668,9 @@ importers:
 
   tests/kit:
     dependencies:
+      '@raftkv/base':
+        specifier: workspace:*
+        version: link:../../packages/base
       '@raftkv/cli':
         specifier: workspace:*
         version: link:../../packages/cli
@@ -690,6 +723,9 @@ importers:
 
   tests/sim:
     dependencies:
+      '@raftkv/base':
+        specifier: workspace:*
+        version: link:../../packages/base
       '@raftkv/checker':
         specifier: workspace:*
         version: link:../../packages/checker

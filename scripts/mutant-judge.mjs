@@ -157,10 +157,13 @@ function tryMutant(name, mutant, { allHistories = false, seeds }) {
 export async function inCopy(name, mutant, use) {
   const top = realpathSync(mkdtempSync(join(tmpdir(), `raftkv-${name}-mutant-`)));
   try {
-    const folder = copyPackage(name, top);
+    // A mutant's file may lie in a package that the tested one imports, as `../../base/src/bytes.ts` does.
+    const [owner, , ...path] = join(name, "src", mutant?.file ?? "index.ts").split("/");
+    copyPackages([...new Set([name, owner])], top);
+    const folder = join(top, "packages", name);
     if (mutant !== null) breakSource(folder, mutant);
     // A copy without a mutant compiles one file too, so that both kinds of copy have the same layout.
-    await compile(folder, mutant ?? { file: "index.ts", says: "the copy" });
+    await compile(join(top, "packages", owner), { file: path.join("/"), says: mutant?.says ?? "the copy" });
     return await use(folder);
   } finally {
     rmSync(top, { recursive: true, force: true });
@@ -168,11 +171,10 @@ export async function inCopy(name, mutant, use) {
 }
 
 /** The rest of the checkout is symlinked around the copy, since tests read other files by relative paths. */
-function copyPackage(name, top) {
-  const folder = join(top, "packages", name);
+function copyPackages(names, top) {
   // The links in node_modules are relative, so the copied kit starts the copied package.
   const copied = ["src", "bin", "dist", "dist-test", "package.json", "node_modules"]
-    .map((part) => join("packages", name, part))
+    .flatMap((part) => names.map((name) => join("packages", name, part)))
     .filter((path) => existsSync(join(ROOT, path)));
   const filter = (path) => !path.endsWith(join("dist", "bundle"));
   for (const path of [...copied, join("tests", "kit")]) {
@@ -184,7 +186,6 @@ function copyPackage(name, top) {
       if (!existsSync(path)) symlinkSync(join(ROOT, parent, entry), path);
     }
   }
-  return folder;
 }
 
 function breakSource(folder, mutant) {

@@ -6,7 +6,7 @@ import { workerThreads } from "../tests/kit/dist/sim/modules/others.js";
 import { GLOBALS, PURE, STAND_INS } from "../tests/kit/dist/sim/modules/seams.js";
 
 const SIMULATED =
-  /^(?:packages\/(?:raft|store|fsm|protocol|client|node|etcd)\/src|tests\/sim\/src\/inside|tests\/jepsen-lite\/src\/run\/workloads)\/.*(?<!\.d|\.test)\.ts$|^tests\/jepsen-lite\/src\/run\/load\.ts$/;
+  /^(?:packages\/(?:base|raft|store|fsm|protocol|client|node|etcd)\/src|tests\/sim\/src\/inside|tests\/jepsen-lite\/src\/run\/workloads)\/.*(?<!\.d|\.test)\.ts$|^tests\/jepsen-lite\/src\/run\/load\.ts$/;
 
 /** The simulator never calls the code in these files and folders. The paths are below `packages`. */
 export const NOT_SIMULATED = [
@@ -40,7 +40,7 @@ export const NOT_SIMULATED = [
 /** These uses in simulated files cannot affect a run. */
 export const HARMLESS = {
   // This file looks for the fake timers of a test runner, and finds none.
-  "raft/src/timers.ts": ["node:timers", "globalThis", "process", "knownNextTick"],
+  "base/src/timers.ts": ["node:timers", "globalThis", "process", "knownNextTick"],
   // The whole module is imported so that a program's replacement of `dns.lookup` applies, as it does to `net.connect`.
   "protocol/src/names/system-lookup.ts": ["node:dns"],
   // These variables are scratch space within one synchronous call.

@@ -12,7 +12,7 @@ describe("the seams of the simulator", () => {
     'import type { Socket } from "node:dgram";',
     'import { type Stats, statSync } from "node:fs";',
     'export * from "./b.js";',
-    'export { delay } from "@raftkv/protocol/timers";',
+    'export { delay } from "@raftkv/base/timers";',
     "const a = Date.now() + Math.random() + process.uptime();",
     "const a = AbortSignal.any([]);",
     "function a({ fetch }: B, crypto: WeakRef<B>) { let b = fetch(crypto); return { process: b.globalThis }; }",

@@ -6,8 +6,9 @@ import { layerProblems } from "./layers.mjs";
 import { matchProblems } from "./matched-words.mjs";
 import { ruleProblems } from "./rule-names.mjs";
 
-/** The packages that each package may import. pnpm and tsc enforce this through the manifests that are checked here. */
+/** The packages that each package may import, besides `base`. pnpm and tsc enforce this through the manifests. */
 const MAY_IMPORT = {
+  base: [],
   raft: [],
   store: ["raft"],
   checker: [],
@@ -20,6 +21,7 @@ const MAY_IMPORT = {
   console: ["protocol", "node", "fsm", "store", "client"],
   cli: ["node", "etcd", "console", "client", "http"],
 };
+const mayImport = (folder) => (folder === "base" ? [] : [...MAY_IMPORT[folder], "base"]);
 const OURS = /^(?:raft-ts|@raftkv\/.+)$/;
 
 /** The source folders outside `packages`. */
@@ -72,7 +74,7 @@ function isCompiled(root, path) {
 function importProblems(path, lines) {
   const folder = /^packages\/([^/]+)\/src\//.exec(path)?.[1];
   if (folder === undefined) return [];
-  const allowed = [folder, ...MAY_IMPORT[folder]].map(packageName);
+  const allowed = [folder, ...mayImport(folder)].map(packageName);
   return lines.flatMap((line, index) => {
     const specifier = /(?:\bfrom |\bimport[ (])"([^"]+)"/.exec(line)?.[1] ?? "";
     const name = /^(?:raft-ts|@raftkv\/[^/]+)/.exec(specifier)?.[0];
@@ -107,11 +109,11 @@ function fileProblems(root) {
 function boundaryProblems(root) {
   const problems = [];
   for (const folder of readdirSync(join(root, "packages")).filter((name) => !name.startsWith("."))) {
-    const allowed = MAY_IMPORT[folder];
-    if (allowed === undefined) {
+    if (!(folder in MAY_IMPORT)) {
       problems.push(`packages/${folder} is not in the table of who may import whom (scripts/style.mjs)`);
       continue;
     }
+    const allowed = mayImport(folder);
     const names = allowed.map(packageName);
     const manifest = readJson(join(root, "packages", folder, "package.json"));
     for (const field of ["dependencies", "peerDependencies", "optionalDependencies"]) {

@@ -1,4 +1,4 @@
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -6,19 +6,7 @@ import { expect } from "chai";
 import { styleProblems } from "./style.mjs";
 
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
-const PACKAGES = [
-  "raft",
-  "store",
-  "checker",
-  "protocol",
-  "fsm",
-  "client",
-  "node",
-  "etcd",
-  "http",
-  "console",
-  "cli",
-];
+const PACKAGES = readdirSync(join(ROOT, "packages"));
 
 describe("the style check", () => {
   let root = "";

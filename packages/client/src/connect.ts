@@ -1,4 +1,4 @@
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import { HANDSHAKE_TURNS, giveUpAfter } from "./base/give-up.js";
 import { whenAborted } from "./base/when-aborted.js";
 import { Channel } from "./channel.js";

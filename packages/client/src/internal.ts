@@ -35,7 +35,7 @@ export { readHistory } from "./past/history.js";
 export { lacksChanges, tooEarly } from "./past/past.js";
 export { isOfBench, runUndo, stopsRevert } from "./past/undo.js";
 export type { SkipReason } from "./past/undo.js";
-export * as realTimers from "@raftkv/protocol/timers";
+export * as realTimers from "@raftkv/base/timers";
 export { TTL_MS_MAX } from "@raftkv/protocol";
 export { WORDING } from "@raftkv/protocol/internal";
 export { QUOTA_LIMITS } from "@raftkv/protocol/internal";

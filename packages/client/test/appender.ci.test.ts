@@ -2,7 +2,7 @@ import { until } from "@raftkv/kit";
 import { Op } from "@raftkv/protocol";
 import type { TxnRequest, WireReply } from "@raftkv/protocol";
 import { put } from "@raftkv/client";
-import { setTimeout } from "@raftkv/protocol/timers";
+import { setTimeout } from "@raftkv/base/timers";
 import { expect } from "chai";
 import { fakeCluster } from "./support/fake-cluster.js";
 import type { FakeCluster } from "./support/fake-cluster.js";

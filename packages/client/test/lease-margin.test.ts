@@ -3,7 +3,7 @@ import { Lease } from "@raftkv/client";
 import type { Client, RaftKvError } from "@raftkv/client";
 import { clock, until } from "@raftkv/kit";
 import { Op } from "@raftkv/protocol";
-import { setTimeout } from "@raftkv/protocol/timers";
+import { setTimeout } from "@raftkv/base/timers";
 import { expect } from "chai";
 import { fakeCluster } from "./support/fake-cluster.js";
 import { failure, withFakeNodes } from "./support/help.js";

@@ -1,7 +1,7 @@
 // `standStill` suspends the process. The code after it runs before any timer.
 import { clock } from "@raftkv/kit";
 import { Op } from "@raftkv/protocol";
-import { delay, setTimeout } from "@raftkv/protocol/timers";
+import { delay, setTimeout } from "@raftkv/base/timers";
 import { expect } from "chai";
 import { giveUpAfter } from "../dist/base/give-up.js";
 import { fakeCluster } from "./support/fake-cluster.js";

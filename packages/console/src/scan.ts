@@ -1,5 +1,6 @@
 import { performance } from "node:perf_hooks";
-import { chunkRange, parseChunkKey, prefixRange, singleKey } from "@raftkv/protocol";
+import { chunkRange, parseChunkKey } from "@raftkv/protocol";
+import { prefixRange, singleKey } from "@raftkv/base";
 import type { KeyRange } from "@raftkv/protocol";
 import type { KeyValue } from "@raftkv/store";
 import { byteString } from "./call.js";

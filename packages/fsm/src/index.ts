@@ -32,7 +32,6 @@ export {
   NewerFormatError,
   SmallStateFormatError,
 } from "./errors.js";
-export { isOneKey, rangeOfKey } from "./bytes/key-range.js";
 export type { LeaseStatus } from "./state/leases.js";
 export type { Alarm } from "./state/alarms.js";
 export { backupNoteIn } from "./state/backup-note.js";

@@ -1,5 +1,6 @@
 import { expect } from "chai";
-import { FIRST_CATALOG, rangeOfKey } from "@raftkv/fsm";
+import { FIRST_CATALOG } from "@raftkv/fsm";
+import { singleKey } from "@raftkv/base";
 import type { Command, RouteChange } from "@raftkv/fsm";
 import { TestLog } from "./support/log.js";
 import { bytes, del, delRange, entries, get, put, removeDirectories, txn } from "./support/machine.js";
@@ -96,7 +97,7 @@ describe("The command catalogChange", () => {
     await log.apply(change(1, [route(1, "", "m", 1), route(0, "m", null, 2)]));
     const wrong = { kind: "refused", code: "WRONG_ROUTE", facts: { catalogVersion: 2, group: 2 } };
     const never = {
-      range: rangeOfKey(bytes("x")),
+      range: singleKey(bytes("x")),
       target: "version",
       relation: "=",
       operand: 9,

@@ -9,8 +9,8 @@ import {
   decode,
   encodeInto,
   encodedSize,
-  rangeOfKey,
 } from "@raftkv/fsm";
+import { singleKey } from "@raftkv/base";
 import type { Command, Envelope, Get } from "@raftkv/fsm";
 
 const text = (value: string): Uint8Array => Uint8Array.from(Buffer.from(value));
@@ -43,7 +43,7 @@ const COMMANDS: Command[] = [
   ...KEYS.flatMap((key, i): Command[] => [
     { kind: "put", key, value: text("value"), lease: 0, wantPrevious: false },
     { kind: "put", key, value: new Uint8Array(1000 * i), lease: 2 ** 40 + i, wantPrevious: true },
-    { kind: "delete", range: rangeOfKey(key), wantPrevious: i % 2 === 0 },
+    { kind: "delete", range: singleKey(key), wantPrevious: i % 2 === 0 },
     { kind: "delete", range: { start: key, end: text("z") }, wantPrevious: false },
     { kind: "delete", range: { start: key, end: null }, wantPrevious: true },
   ]),
@@ -51,17 +51,17 @@ const COMMANDS: Command[] = [
   {
     kind: "txn",
     compares: [
-      { range: rangeOfKey(text("k")), target: "value", relation: "=", operand: text("v") },
+      { range: singleKey(text("k")), target: "value", relation: "=", operand: text("v") },
       { range: { start: text("a"), end: text("b") }, target: "version", relation: "!=", operand: 0 },
       { range: { start: text("a"), end: null }, target: "create", relation: "<", operand: 5 },
-      { range: rangeOfKey(text("k")), target: "mod", relation: ">", operand: 2 ** 53 - 1 },
-      { range: rangeOfKey(text("k")), target: "lease", relation: "=", operand: 128 },
+      { range: singleKey(text("k")), target: "mod", relation: ">", operand: 2 ** 53 - 1 },
+      { range: singleKey(text("k")), target: "lease", relation: "=", operand: 128 },
     ],
     then: [
       { kind: "put", key: text("k"), value: text("v"), lease: 7, wantPrevious: true },
-      { kind: "delete", range: rangeOfKey(text("k2")), wantPrevious: true },
+      { kind: "delete", range: singleKey(text("k2")), wantPrevious: true },
       get,
-      { kind: "txn", compares: [], then: [{ ...get, range: rangeOfKey(text("x")) }], else: [] },
+      { kind: "txn", compares: [], then: [{ ...get, range: singleKey(text("x")) }], else: [] },
     ],
     else: [
       {
@@ -133,7 +133,7 @@ describe("The command codec", () => {
     expect(hex(encode({ ...put, lease: 9, wantPrevious: true }, inSession))).to.equal(
       "010100000000000005ac02ab02000309036b65790376616c",
     );
-    const del: Command = { kind: "delete", range: rangeOfKey(text("key")), wantPrevious: false };
+    const del: Command = { kind: "delete", range: singleKey(text("key")), wantPrevious: false };
     expect(hex(encode(del))).to.equal("0102000000000000000000036b6579");
   });
 

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { rangeOfKey } from "@raftkv/fsm";
+import { singleKey } from "@raftkv/base";
 import type { Command, Put } from "@raftkv/fsm";
 import { PLAIN_PUT, shownLease } from "@raftkv/protocol";
 import type { TxnIncrement } from "@raftkv/protocol";
@@ -99,7 +99,7 @@ describe("Counters and keys that expire", () => {
   it("F9: an expiry time, though stored in the key's lease field, does not count as a lease", async () => {
     await log.apply(putFor("k", 100));
     const mark = log.store.get(bytes("k"))?.lease ?? 0;
-    const none = { range: rangeOfKey(bytes("k")), target: "lease", relation: "=", operand: 0 } as const;
+    const none = { range: singleKey(bytes("k")), target: "lease", relation: "=", operand: 0 } as const;
     expect(await log.apply(txn([none], []))).to.include({ succeeded: true });
     expect([shownLease(mark), log.machine.leaseIdOf(mark), log.machine.leasesCount]).to.deep.equal([
       0,

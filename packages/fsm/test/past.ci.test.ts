@@ -2,7 +2,7 @@
 // (wall-clock time minus log time) that a `calendar` entry records. An era is a run of revisions with one origin.
 
 import { expect } from "chai";
-import { rangeOfKey } from "@raftkv/fsm";
+import { singleKey } from "@raftkv/base";
 import type { Command } from "@raftkv/fsm";
 import { PLAIN_PUT, chunkKey, encodeRecords } from "@raftkv/protocol";
 import type { RevisionSummary } from "@raftkv/protocol";
@@ -30,7 +30,7 @@ describe("The state machine's history and undo", () => {
   };
   const lastChangeOf = async (key: string, user = 0): Promise<RevisionSummary | undefined> => {
     const query = {
-      range: rangeOfKey(bytes(key)),
+      range: singleKey(bytes(key)),
       fromRevision: 1,
       toRevision: 0,
       limit: 1,

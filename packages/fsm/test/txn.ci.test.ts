@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { rangeOfKey } from "@raftkv/fsm";
+import { singleKey } from "@raftkv/base";
 import type { CommandResult, Compare, Op, OpResult, Txn } from "@raftkv/fsm";
 import { TxnView } from "../dist/apply/txn-view.js";
 import { TestLog } from "./support/log.js";
@@ -12,9 +12,9 @@ const compare = (
   target: NumberCompare["target"],
   relation: Compare["relation"],
   operand: number,
-): Compare => ({ range: rangeOfKey(bytes(key)), target, relation, operand });
+): Compare => ({ range: singleKey(bytes(key)), target, relation, operand });
 const compareValue = (key: string, relation: Compare["relation"], operand: string): Compare => ({
-  range: rangeOfKey(bytes(key)),
+  range: singleKey(bytes(key)),
   target: "value",
   relation,
   operand: bytes(operand),

@@ -3,9 +3,9 @@ import {
   CommandTooLargeError,
   DEFAULT_COMMAND_LIMITS,
   InvalidCommandError,
-  rangeOfKey,
   validateCommand,
 } from "@raftkv/fsm";
+import { singleKey } from "@raftkv/base";
 import type { Command, CommandLimits, Op } from "@raftkv/fsm";
 import { bytes, del, delRange, get, put, txn } from "./support/machine.js";
 
@@ -27,7 +27,7 @@ const route = (start: string, end: string | null) => ({
   groupId: 1,
 });
 const compareValue = (operand: string) =>
-  ({ range: rangeOfKey(bytes("k")), target: "value", relation: "=", operand: bytes(operand) }) as const;
+  ({ range: singleKey(bytes("k")), target: "value", relation: "=", operand: bytes(operand) }) as const;
 
 describe("validateCommand", () => {
   it("accepts commands that are exactly at a limit", () => {
@@ -62,7 +62,7 @@ describe("validateCommand", () => {
       [delRange("keyyyy", null), "keyBytesMax", 6],
       [delRange("k", "keyyyy"), "keyBytesMax", 6],
       [txn([compareValue("valueee")], []), "valueBytesMax", 7],
-      [txn([{ ...compareValue(""), range: rangeOfKey(bytes("keyyy")) }], []), "keyBytesMax", 5],
+      [txn([{ ...compareValue(""), range: singleKey(bytes("keyyy")) }], []), "keyBytesMax", 5],
       [txn([], [put("keyyy", "")]), "keyBytesMax", 5],
       [txn([], [], [put("k", "valueee")]), "valueBytesMax", 7],
       [txn([], [txn([], [get("keyyy")])]), "keyBytesMax", 5],
@@ -156,7 +156,7 @@ describe("validateCommand", () => {
 
   it("F4: accepts in a compare only the numbers that a replica can decode", () => {
     const validateOperand = (operand: number) => () =>
-      validate(txn([{ range: rangeOfKey(bytes("k")), target: "mod", relation: "=", operand }], []));
+      validate(txn([{ range: singleKey(bytes("k")), target: "mod", relation: "=", operand }], []));
     for (const operand of [0, Number.MAX_SAFE_INTEGER]) expect(validateOperand(operand)).not.to.throw();
     for (const operand of [-1, 0.5, 2 ** 53]) expect(validateOperand(operand)).to.throw(InvalidCommandError);
   });

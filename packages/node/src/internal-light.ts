@@ -2,7 +2,7 @@
 export { NEW_CLUSTER_VARIABLE } from "./settings/new-cluster.js";
 export { prioritizeStandardError } from "./log-lines/journal.js";
 export { changedSettings, openConfigFile } from "./settings/config-file.js";
-export { PEER_NAME_HEADER } from "@raftkv/protocol";
+export { PEER_NAME_HEADER } from "@raftkv/protocol/peer";
 export { HELD_KINDS, holdersTogether, loadBetween, opNamesOf } from "@raftkv/protocol/internal";
 export type { ClientLoad, HolderRow } from "@raftkv/protocol/internal";
 export { CONDITIONS, servesData } from "./base/conditions.js";

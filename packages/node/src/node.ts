@@ -1,4 +1,4 @@
-import { setImmediate } from "@raftkv/protocol/timers";
+import { setImmediate } from "@raftkv/base/timers";
 import { levelFailure } from "@raftkv/store";
 import type { LogWriter } from "raft-ts";
 import { assemble } from "./assembly.js";

@@ -1,4 +1,4 @@
-import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
+import { clearTimeout, setTimeout } from "@raftkv/base/timers";
 import { tuneCompiler } from "./compiler-flags.js";
 import { EXIT, exitCodeOf, isFailedRead, isRefusedSync } from "./base/errors.js";
 import { checkPlatform } from "./base/platform.js";

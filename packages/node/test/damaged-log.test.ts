@@ -5,7 +5,7 @@ import { writeFileSync } from "node:fs";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { closeWithTest, failure, stoppedClock } from "@raftkv/kit";
-import { encodePeerRefusal } from "@raftkv/protocol";
+import { encodePeerRefusal } from "@raftkv/protocol/peer";
 import { expect } from "chai";
 import { nodeFileSystem } from "raft-ts";
 import { WebSocketServer } from "ws";

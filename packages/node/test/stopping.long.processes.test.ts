@@ -7,7 +7,7 @@ import { until } from "@raftkv/kit";
 import { planCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import type { RunningNode } from "@raftkv/node";
-import { PEER_PATH, PEER_VERSION_MAX, PEER_VERSION_MIN, encodePeerHello } from "@raftkv/protocol";
+import { PEER_PATH, PEER_VERSION_MAX, PEER_VERSION_MIN, encodePeerHello } from "@raftkv/protocol/peer";
 import { expect } from "chai";
 import { WebSocket } from "ws";
 import { ask as askHttp } from "./support/http.js";

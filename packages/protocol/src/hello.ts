@@ -13,6 +13,10 @@ import { count, describe, isCount, text } from "./wire/values.js";
 
 /** Path of the WebSocket upgrade on a node's client address. */
 export const CLIENT_PATH = "/v1/client";
+/** A client sends this upgrade header to have its connection relayed to the leader. Older nodes ignore it. */
+export const RELAY_HEADER = "x-raftkv-relay";
+/** An embedded node's own client sends this upgrade header, so that its member's certificate counts as root (A13). */
+export const AS_MEMBER_HEADER = "x-raftkv-as-member";
 
 /** The supported protocol versions, inclusive. */
 export const PROTOCOL_VERSION_MIN = 1;

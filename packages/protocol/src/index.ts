@@ -38,7 +38,9 @@ export {
   type Limits,
 } from "./limits.js";
 export {
+  AS_MEMBER_HEADER,
   CLIENT_PATH,
+  RELAY_HEADER,
   CLOSE_GOING_AWAY,
   CLOSE_PROTOCOL_ERROR,
   CLOSE_REFUSED,
@@ -84,7 +86,6 @@ export {
   type MemberRole,
   type MembersChange,
 } from "./cluster/members.js";
-export { isSingleKey, prefixRange, singleKey } from "./key-range.js";
 export type { KeyValue } from "./reply/key-value-columns.js";
 export { COLUMNS } from "./reply/key-value-columns.js";
 export type { FrameKeyValues, KeyValueColumns } from "./reply/key-value-columns.js";
@@ -136,4 +137,3 @@ export {
   type WatchEvent,
   type WatchEvents,
 } from "./reply/watch-frame.js";
-export * from "./peer/index.js";

@@ -1,12 +1,8 @@
 // The data model shared by clients and the state machine. This file contains only types, so that the state machine can
 // use it without loading the protocol.
+import type { KeyRange } from "@raftkv/base";
 
-/** Keys in [start, end), in byte order. */
-export interface KeyRange {
-  readonly start: Uint8Array;
-  /** Null means no upper bound. */
-  readonly end: Uint8Array | null;
-}
+export type { KeyRange };
 
 export type CompareRelation = "=" | "!=" | "<" | ">";
 export type CompareNumberTarget = "version" | "create" | "mod" | "lease";

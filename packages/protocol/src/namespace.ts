@@ -1,4 +1,4 @@
-import { prefixRange } from "./key-range.js";
+import { prefixRange } from "@raftkv/base";
 import type { KeyRange, StreamInfo } from "./model.js";
 import { COLUMNS } from "./reply/key-value-columns.js";
 import type { FrameKeyValues, KeyValue } from "./reply/key-value-columns.js";

@@ -7,7 +7,6 @@ import {
   decodeClientFrame,
   decodeNodeFrame,
   Op,
-  encodePeerFrame,
   encodeReplies,
   encodeRequests,
   getReply,
@@ -16,6 +15,7 @@ import {
   putRequest,
   withHead,
 } from "@raftkv/protocol";
+import { encodePeerFrame } from "@raftkv/protocol/peer";
 import { expect } from "chai";
 import { Packr } from "msgpackr";
 import type { GroupId } from "raft-ts";

@@ -15,7 +15,6 @@ import {
   deleteReply,
   encodeReplies,
   encodeRequests,
-  isSingleKey,
   leaseGrantReply,
   leaseGrantRequest,
   leaseKeepAliveReply,
@@ -26,7 +25,6 @@ import {
   leaseRevokeRequest,
   leaseTimeToLiveReply,
   leaseTimeToLiveRequest,
-  prefixRange,
   putReply,
   putRequest,
   getRequest,
@@ -40,7 +38,6 @@ import {
   sessionKeepAliveRequest,
   sessionOpenReply,
   sessionOpenRequest,
-  singleKey,
   leaderLeasesSetReply,
   leaderLeasesSetRequest,
   leaderLeasesShowReply,
@@ -56,6 +53,7 @@ import {
   watchReply,
   watchRequest,
 } from "@raftkv/protocol";
+import { isSingleKey, prefixRange, singleKey } from "@raftkv/base";
 import { listPageReply, quotaChangeReply, quotaChangeRequest } from "../dist/cluster/quotas.js";
 import { usageReply, usageRequest } from "../dist/cluster/usage.js";
 import type { KeyValue, MemberInfo, MembersChange, WireReply, WireRequest } from "@raftkv/protocol";

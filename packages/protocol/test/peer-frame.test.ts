@@ -1,11 +1,6 @@
-import {
-  ProtocolError,
-  decodePeerFrame,
-  encodePeerFrame,
-  peerMessageToWire,
-  withHead,
-} from "@raftkv/protocol";
-import type { PeerMessage } from "@raftkv/protocol";
+import { ProtocolError, withHead } from "@raftkv/protocol";
+import { decodePeerFrame, encodePeerFrame, peerMessageToWire } from "@raftkv/protocol/peer";
+import type { PeerMessage } from "@raftkv/protocol/peer";
 import { expect } from "chai";
 import { groupId, logIndex, serverId, term } from "raft-ts";
 import { encodePeerFrameUncopied } from "../dist/peer/messages.js";

@@ -9,8 +9,8 @@ import {
   getRequest,
   putRequest,
   requestBytes,
-  singleKey,
 } from "@raftkv/protocol";
+import { singleKey } from "@raftkv/base";
 import { expect } from "chai";
 import { Packr } from "msgpackr";
 import { RequestFault } from "../dist/request/request-fault.js";

@@ -18,10 +18,10 @@ import {
   needsVersion3,
   parseChunkKey,
   putRequest,
-  singleKey,
   streamChangeRequest,
   txnRequest,
 } from "@raftkv/protocol";
+import { singleKey } from "@raftkv/base";
 import type { ClientFrame, StreamChange, TxnAppend, TxnOp, WireRequest } from "@raftkv/protocol";
 
 const bytes = (text: string): Buffer => Buffer.from(text, "latin1");

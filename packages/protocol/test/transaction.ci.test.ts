@@ -10,10 +10,10 @@ import {
   encodeRequests,
   requestBytes,
   requestWeight,
-  singleKey,
   txnReply,
   txnRequest,
 } from "@raftkv/protocol";
+import { singleKey } from "@raftkv/base";
 import type { ClientFrame, Txn, TxnOp, TxnResult } from "@raftkv/protocol";
 import type { Random } from "@raftkv/kit";
 import { expect } from "chai";

@@ -1,5 +1,6 @@
-import { ProtocolError, decodeDataMessage, encodeVitalsMessage } from "@raftkv/protocol";
-import type { VitalsMessage } from "@raftkv/protocol";
+import { ProtocolError } from "@raftkv/protocol";
+import { decodeDataMessage, encodeVitalsMessage } from "@raftkv/protocol/peer";
+import type { VitalsMessage } from "@raftkv/protocol/peer";
 import { expect } from "chai";
 
 const group = 0 as VitalsMessage["group"];

@@ -23,8 +23,7 @@ export {
 } from "./bytes/errors.js";
 export { fileSystemSpace } from "./disk/file-system-space.js";
 export type { FileSystemSpace } from "./disk/file-system-space.js";
-export { prefixRange } from "./bytes/key-range.js";
-export type { KeyRange } from "./bytes/key-range.js";
+export type { KeyRange } from "@raftkv/base";
 export type { Change, KeyValue } from "./record/key-value.js";
 export type { Order } from "./memory/memtable-scan.js";
 export { levelFailure } from "./disk/level-failure.js";

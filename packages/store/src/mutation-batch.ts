@@ -1,4 +1,4 @@
-import { asBuffer } from "./bytes/bytes.js";
+import { asBuffer } from "@raftkv/base";
 import type { PlacedPut } from "./memory/change-memory.js";
 import { invariant } from "./bytes/errors.js";
 import type { EmptyRevisions } from "./check/empty-revisions.js";

@@ -1,4 +1,4 @@
-import { asBuffer } from "./bytes/bytes.js";
+import { asBuffer } from "@raftkv/base";
 import type { MutationBatch } from "./mutation-batch.js";
 
 export type Mutation =

@@ -1,3 +1,4 @@
+import type { KeyRange } from "@raftkv/base";
 import { isBlank } from "./read/blank-range.js";
 import { listChanges } from "./read/change-list.js";
 import type { ChangeList, ChangesLimit } from "./read/change-list.js";
@@ -6,7 +7,6 @@ import type { HashedPart, KeysPart, Pace } from "./read/contents-hash.js";
 import { CompactedError, FutureRevisionError, StoreCorruptError } from "./bytes/errors.js";
 import { folderUsage } from "./read/folder-usage.js";
 import type { FolderUsage, UsageQuery } from "./read/folder-usage.js";
-import type { KeyRange } from "./bytes/key-range.js";
 import type { KeyValue } from "./record/key-value.js";
 import { keysOfLease, loadLease, loadRange } from "./read/loaded-range.js";
 import type { LeaseKeys, LoadedRange } from "./read/loaded-range.js";

@@ -1,4 +1,5 @@
-import { nextTurn, performance } from "raft-ts/timers";
+import { nextTurn, performance } from "@raftkv/base/timers";
+import { prefixRange } from "@raftkv/base";
 import type { AttachedGroup } from "./attached-group.js";
 import { encodeCheckpoint } from "./checkpoint/checkpoint-file.js";
 import type { Checkpoint } from "./checkpoint/checkpoint-file.js";
@@ -16,7 +17,6 @@ import {
 } from "./bytes/errors.js";
 import { levelFailure } from "./disk/level-failure.js";
 import { fileInMemory } from "./disk/pinned-files.js";
-import { prefixRange } from "./bytes/key-range.js";
 import type { Change } from "./record/key-value.js";
 import type { LoadedRange } from "./read/loaded-range.js";
 import { MutationBatch } from "./mutation-batch.js";

@@ -1,9 +1,11 @@
 import { Random, byTier, seed, skipFor } from "@raftkv/kit";
-import * as today from "@raftkv/protocol";
+import * as forClients from "@raftkv/protocol";
+import * as forPeers from "@raftkv/protocol/peer";
 import { expect } from "chai";
 import { releasedBuild, whyNoReleasedBuild } from "./from-history.js";
 import { RELEASES } from "./releases.js";
 
+const today = { ...forClients, ...forPeers };
 type Protocol = typeof today;
 type GroupId = Parameters<Protocol["encodePeerFrame"]>[0];
 
@@ -51,13 +53,15 @@ class Draw {
     )();
   }
 
-  entry(): today.KeyValue {
+  entry(): forClients.KeyValue {
     const [createRevision = 0, modRevision = 0, version = 0] = [0, 1, 2].map(() => this.pick(COUNTS));
     return { key: this.bytes(), value: this.bytes(), createRevision, modRevision, version, lease: version };
   }
 }
 
-function columnsOf(entries: readonly today.KeyValue[]): Parameters<Protocol["rangeReply"]>[2]["entries"] {
+function columnsOf(
+  entries: readonly forClients.KeyValue[],
+): Parameters<Protocol["rangeReply"]>[2]["entries"] {
   const numbers = entries.flatMap(({ key, value, createRevision, modRevision, version, lease }) =>
     [
       [0, key.length, 0, value.length],
@@ -73,11 +77,13 @@ describe(`frames, beside those of ${RELEASE.version}`, function () {
 
   before(async function () {
     skipFor(this, whyNoReleasedBuild(RELEASE));
-    released = await (await releasedBuild(RELEASE)).load("@raftkv/protocol");
+    released = (await (await releasedBuild(RELEASE)).load("@raftkv/protocol")) as Protocol;
   });
 
   /** Compares only after all frames are written, so that a frame which a later one overwrites fails too (J). */
-  function compare(drawEncoder: (draw: Draw) => (protocol: Protocol) => readonly today.PackedFrame[]): void {
+  function compare(
+    drawEncoder: (draw: Draw) => (protocol: Protocol) => readonly forClients.PackedFrame[],
+  ): void {
     const draw = new Draw();
     const encoders = Array.from({ length: byTier(300, 2_000) }, () => drawEncoder(draw));
     const messagesOf = (protocol: Protocol): Buffer[][] =>

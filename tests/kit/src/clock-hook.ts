@@ -54,7 +54,7 @@ const wait: Wait = (ms, options = {}) => {
 
 Object.assign(timers, switched);
 schedulers.wait = wait;
-const { performance } = await import("raft-ts/timers");
+const { performance } = await import("@raftkv/base/timers");
 const { setTimeout, setInterval, clearTimeout } = real;
 Object.assign(timers, { setTimeout, setInterval, clearTimeout });
 schedulers.wait = realWait;

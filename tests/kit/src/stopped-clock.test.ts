@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect } from "chai";
-import { delay, setTimeout } from "raft-ts/timers";
+import { delay, setTimeout } from "@raftkv/base/timers";
 import { clock, stepClock } from "./stopped-clock.js";
 
 describe("a process that stands still under the stepping clock", () => {

@@ -1,6 +1,6 @@
 // A rate limit that all instances ("copies") of a service share. Each caller has one counter key for each time window.
 // A copy remembers the callers that are over the limit, and refuses them without a write.
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import { invalid } from "../base/invalid.js";
 import type { Client } from "../client.js";
 import { compare, increment } from "../model/operations.js";

@@ -1,6 +1,6 @@
 import type { LeaderHint, MemberInfo, MembersChange } from "@raftkv/protocol";
 import { RaftKvError } from "@raftkv/protocol";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import type { Call } from "../calls/call.js";
 import { LeaderTransferCall, MemberChangeCall, MemberListCall } from "../calls/member-calls.js";
 import { NO_OPTIONS, OptionNames } from "../options/option-names.js";

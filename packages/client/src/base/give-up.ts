@@ -1,5 +1,5 @@
-import { clearImmediate, clearInterval, setImmediate, setInterval } from "@raftkv/protocol/timers";
-import type { Immediate } from "@raftkv/protocol/timers";
+import { clearImmediate, clearInterval, setImmediate, setInterval } from "@raftkv/base/timers";
+import type { Immediate } from "@raftkv/base/timers";
 
 /** A lookup, TLS, the upgrade, the hello and a login take fewer turns of the event loop than this. */
 export const HANDSHAKE_TURNS = 16;

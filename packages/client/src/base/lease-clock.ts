@@ -1,5 +1,5 @@
 import { uptime } from "node:os";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 
 /** The smallest gain in uptime that counts as a suspend, because some systems report their uptime in whole seconds. */
 const SUSPEND_MS_MIN = 1_000;

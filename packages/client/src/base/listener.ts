@@ -1,4 +1,4 @@
-import { queueMicrotask } from "@raftkv/protocol/timers";
+import { queueMicrotask } from "@raftkv/base/timers";
 
 /** Calls an application callback. An error that it throws surfaces as an uncaught exception, not in the caller (J). */
 export function callListener(listener: () => void): void {

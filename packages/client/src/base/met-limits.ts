@@ -1,7 +1,7 @@
 // A request that meets the cluster's limit on leases or sessions is retried until its deadline, and then names the
 // limit. Locks and registrations have no deadline or a shorter one, so they are told here.
 import type { RaftKvError } from "@raftkv/protocol";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import { WARN_EVERY_MS } from "./outage-warning.js";
 
 const warnedAtMs = new WeakMap<object, number>();

@@ -1,5 +1,5 @@
 import type { RaftKvError } from "@raftkv/protocol";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 
 /** Outages shorter than this, such as a leader election, cause no warning. */
 export const QUIET_MS = 5_000;

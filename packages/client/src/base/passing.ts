@@ -1,7 +1,7 @@
 // Decides what a long-lived call waits out, and for how long it pauses meanwhile (C28).
 import { RaftKvError } from "@raftkv/protocol";
 import type { ErrorCode } from "@raftkv/protocol";
-import { delay } from "@raftkv/protocol/timers";
+import { delay } from "@raftkv/base/timers";
 import { backoffMs, wantedWaitMs } from "./backoff.js";
 
 /**

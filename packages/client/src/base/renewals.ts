@@ -1,4 +1,4 @@
-import { performance, setImmediate } from "@raftkv/protocol/timers";
+import { performance, setImmediate } from "@raftkv/base/timers";
 
 /** The key of a `Lease`'s `Renewals`. A symbol keeps the property out of the public API. */
 export const RENEWALS = Symbol("renewals");

@@ -1,6 +1,6 @@
 import { RaftKvError } from "@raftkv/protocol";
-import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
-import type { Timer } from "@raftkv/protocol/timers";
+import { clearTimeout, performance, setTimeout } from "@raftkv/base/timers";
+import type { Timer } from "@raftkv/base/timers";
 import { RENEWALS } from "../base/renewals.js";
 import type { Lease } from "../model/lease.js";
 import type { RequestOptions } from "../options/options.js";

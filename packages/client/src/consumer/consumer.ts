@@ -1,5 +1,5 @@
 import { RaftKvError } from "@raftkv/protocol";
-import { delay } from "@raftkv/protocol/timers";
+import { delay } from "@raftkv/base/timers";
 import { refuseGenerator } from "../options/options.js";
 import type { Attempt, Stm } from "../recipes/stm-attempt.js";
 import { LostTransactionError, transact } from "../recipes/stm.js";

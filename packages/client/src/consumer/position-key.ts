@@ -1,6 +1,6 @@
 import { RaftKvError } from "@raftkv/protocol";
 import type { StreamInfo, StreamInfoReply, StreamSeek } from "@raftkv/protocol";
-import { delay } from "@raftkv/protocol/timers";
+import { delay } from "@raftkv/base/timers";
 import { patiently } from "../base/passing.js";
 import type { KeyValue } from "../model/key-value.js";
 import { compare, put } from "../model/operations.js";

@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { RaftKvError } from "@raftkv/protocol";
-import { queueMicrotask } from "@raftkv/protocol/timers";
+import { queueMicrotask } from "@raftkv/base/timers";
 import { invalid } from "../base/invalid.js";
 import { TxnCall } from "../calls/txn-call.js";
 import { Chain, brokenError } from "../requests/chain.js";

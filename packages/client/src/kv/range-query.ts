@@ -1,6 +1,7 @@
-import { RaftKvError, singleKey } from "@raftkv/protocol";
+import { RaftKvError } from "@raftkv/protocol";
+import { singleKey } from "@raftkv/base";
 import type { KeyRange } from "@raftkv/protocol";
-import { delay, performance } from "@raftkv/protocol/timers";
+import { delay, performance } from "@raftkv/base/timers";
 import { backoffMs } from "../base/backoff.js";
 import type { Bytes } from "../base/bytes.js";
 import { AT_LEADER, RangeCall } from "../calls/range-call.js";

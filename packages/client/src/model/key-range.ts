@@ -1,5 +1,5 @@
 // Converts the keys and ranges that callers pass into byte ranges, and detects misplaced or misspelled fields in them.
-import { prefixRange, singleKey } from "@raftkv/protocol";
+import { prefixRange, singleKey } from "@raftkv/base";
 import type { KeyRange } from "@raftkv/protocol";
 import { invalid } from "../base/invalid.js";
 import { isBytes, toBytes } from "../base/bytes.js";

@@ -1,6 +1,6 @@
 import { RaftKvError } from "@raftkv/protocol";
-import { clearTimeout, performance, setImmediate, setTimeout } from "@raftkv/protocol/timers";
-import type { Timer } from "@raftkv/protocol/timers";
+import { clearTimeout, performance, setImmediate, setTimeout } from "@raftkv/base/timers";
+import type { Timer } from "@raftkv/base/timers";
 import { invalid } from "../base/invalid.js";
 import { RENEWALS, Renewals } from "../base/renewals.js";
 import { callListener } from "../base/listener.js";

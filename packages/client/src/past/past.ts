@@ -10,7 +10,8 @@
 //   revert     BY_PERIOD   the period                 set       the puts and deletions in the period
 //
 // A bound of 0 leaves the period open at that end. `runs` lets the node select a run of several changes of one key.
-import { DEFAULT_LIMITS, HISTORY_REVISIONS_MAX, RaftKvError, isSingleKey } from "@raftkv/protocol";
+import { DEFAULT_LIMITS, HISTORY_REVISIONS_MAX, RaftKvError } from "@raftkv/protocol";
+import { isSingleKey } from "@raftkv/base";
 import type {
   Author,
   CheckedChange,

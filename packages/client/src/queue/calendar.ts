@@ -1,4 +1,4 @@
-import { nextTurn } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import type { CronTimes } from "./cron.js";
 import { Slots } from "../requests/slots.js";
 

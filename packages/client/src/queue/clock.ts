@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { RaftKvError } from "@raftkv/protocol";
-import { delay, performance } from "@raftkv/protocol/timers";
+import { delay, performance } from "@raftkv/base/timers";
 import type { RequestOptions } from "../options/options.js";
 import { pause, willPass } from "../base/passing.js";
 import { waitWithin } from "../requests/wait-within.js";

@@ -1,6 +1,6 @@
 // The times of a cron expression. This file is imported only when a program has a schedule, and with it the parser.
 import { Cron } from "croner";
-import { setImmediate } from "@raftkv/protocol/timers";
+import { setImmediate } from "@raftkv/base/timers";
 import { invalid } from "../base/invalid.js";
 
 /** Missed times are counted only up to this number, because each takes up to a millisecond to compute. */

@@ -1,6 +1,6 @@
 import { CHUNK_KEY_BYTES, EVERYTHING, RaftKvError, chunkKey } from "@raftkv/protocol";
 import type { KeyRange, StreamInfo, StreamInfoReply, StreamSeek } from "@raftkv/protocol";
-import { delay, performance } from "@raftkv/protocol/timers";
+import { delay, performance } from "@raftkv/base/timers";
 import type { Call } from "../calls/call.js";
 import { RangeCall } from "../calls/range-call.js";
 import type { FoundPage } from "../calls/range-call.js";

@@ -1,5 +1,5 @@
 import { chunkRange } from "@raftkv/protocol";
-import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
+import { clearTimeout, setTimeout } from "@raftkv/base/timers";
 import { whenAborted } from "../base/when-aborted.js";
 import type { Transaction, WatchEvent } from "../watch/event-batch.js";
 import { WatchFeed } from "../watch/watch-feed.js";

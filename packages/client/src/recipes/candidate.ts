@@ -1,6 +1,6 @@
 import { RaftKvError } from "@raftkv/protocol";
-import { clearTimeout, delay, setTimeout } from "@raftkv/protocol/timers";
-import type { Timer } from "@raftkv/protocol/timers";
+import { clearTimeout, delay, setTimeout } from "@raftkv/base/timers";
+import type { Timer } from "@raftkv/base/timers";
 import type { Bytes } from "../base/bytes.js";
 import type { RecipeClient } from "./recipe-client.js";
 import type { Lease } from "../model/lease.js";

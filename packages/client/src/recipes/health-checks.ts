@@ -1,4 +1,4 @@
-import { delay } from "@raftkv/protocol/timers";
+import { delay } from "@raftkv/base/timers";
 import { whenAborted } from "../base/when-aborted.js";
 
 /** A failing service is asked at least this often, so that it returns soon after its start or its recovery. */

@@ -1,5 +1,5 @@
 import type { RaftKvError } from "@raftkv/protocol";
-import { nextTurn } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { toBytes } from "../base/bytes.js";
 import type { Bytes } from "../base/bytes.js";
 import { limitMetUnder, reportLimitsUnder } from "../base/met-limits.js";

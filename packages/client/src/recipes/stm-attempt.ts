@@ -1,7 +1,7 @@
 import { RaftKvError } from "@raftkv/protocol";
 import { refuseGenerator } from "../options/options.js";
 import type { Compare } from "@raftkv/protocol";
-import { delay } from "@raftkv/protocol/timers";
+import { delay } from "@raftkv/base/timers";
 import { wantedWaitMs } from "../base/backoff.js";
 import { willPass } from "../base/passing.js";
 import { invalid } from "../base/invalid.js";

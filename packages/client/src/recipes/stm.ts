@@ -2,7 +2,7 @@
 // queues behind this client's other transactions on the same keys, and its place in that queue is its "turn" (see
 // `KeyTurns`). A run "gives way" if it does not commit now because another transaction should commit first.
 import { RaftKvError } from "@raftkv/protocol";
-import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
+import { clearTimeout, performance, setTimeout } from "@raftkv/base/timers";
 import { toFunction } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
 import { closedError } from "../requests/outcome.js";

@@ -1,6 +1,6 @@
 import { Op, ProtocolError, RaftKvError } from "@raftkv/protocol";
 import type { ByNumber, ErrorReply, Reply } from "@raftkv/protocol";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import type { Logins } from "./logins.js";
 import { noteMetLimit } from "../base/met-limits.js";
 import { OutageWarning } from "../base/outage-warning.js";

@@ -1,7 +1,7 @@
 import { RaftKvError } from "@raftkv/protocol";
 import type { LeaseRevokeReply, LeaseGrantReply, LeaseKeepAliveReply, Limits } from "@raftkv/protocol";
-import { clearInterval, setImmediate, setInterval, setTimeout } from "@raftkv/protocol/timers";
-import type { Timer } from "@raftkv/protocol/timers";
+import { clearInterval, setImmediate, setInterval, setTimeout } from "@raftkv/base/timers";
+import type { Timer } from "@raftkv/base/timers";
 import { leaseGrantCall, leaseKeepAliveCall, leaseRevokeCall } from "../calls/rare-calls.js";
 import type { Dispatcher } from "./dispatcher.js";
 import { Lease, toMarginPercent } from "../model/lease.js";

@@ -1,6 +1,6 @@
 import { Op, ProtocolError, RaftKvError, loginRequest } from "@raftkv/protocol";
 import type { LoginProof, LoginReply } from "@raftkv/protocol";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import { backoffMs, wantedWaitMs } from "../base/backoff.js";
 import { isRefusal, refusalError } from "./pending-request.js";
 import type { Connection } from "../transport/connection.js";

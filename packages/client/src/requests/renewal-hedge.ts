@@ -5,8 +5,8 @@
 // A renewal needs this because nothing can overtake the requests and replies that are already in a socket (C5).
 import { Op } from "@raftkv/protocol";
 import type { RaftKvError } from "@raftkv/protocol";
-import { clearTimeout, performance, setImmediate, setTimeout } from "@raftkv/protocol/timers";
-import type { Timer } from "@raftkv/protocol/timers";
+import { clearTimeout, performance, setImmediate, setTimeout } from "@raftkv/base/timers";
+import type { Timer } from "@raftkv/base/timers";
 import type { PendingRequest } from "./pending-request.js";
 import type { Requests } from "./requests.js";
 

@@ -1,4 +1,4 @@
-import { performance, setImmediate } from "@raftkv/protocol/timers";
+import { performance, setImmediate } from "@raftkv/base/timers";
 
 /**
  * After resuming callers for this long, the rest wait for the next event-loop turn. A TLS socket needs a turn between

@@ -1,6 +1,6 @@
 import { Op, RaftKvError, VERSION_OF_KEY_TTL, VERSION_OF_STREAMS } from "@raftkv/protocol";
 import type { Reply } from "@raftkv/protocol";
-import { performance, setImmediate } from "@raftkv/protocol/timers";
+import { performance, setImmediate } from "@raftkv/base/timers";
 import { needsVersion7 } from "../calls/sharing-calls.js";
 import { brokenError } from "./chain.js";
 import type { Connection } from "../transport/connection.js";

@@ -1,7 +1,7 @@
 import { RaftKvError } from "@raftkv/protocol";
 import type { SessionOpenReply } from "@raftkv/protocol";
-import { clearInterval, performance, setInterval } from "@raftkv/protocol/timers";
-import type { Timer } from "@raftkv/protocol/timers";
+import { clearInterval, performance, setInterval } from "@raftkv/base/timers";
+import type { Timer } from "@raftkv/base/timers";
 import { sessionKeepAliveCall, sessionOpenCall } from "../calls/rare-calls.js";
 import type { PendingRequest } from "./pending-request.js";
 import { Session } from "./session.js";

@@ -1,5 +1,5 @@
-import { clearImmediate, clearTimeout, performance, setImmediate, setTimeout } from "@raftkv/protocol/timers";
-import type { Immediate, Timer } from "@raftkv/protocol/timers";
+import { clearImmediate, clearTimeout, performance, setImmediate, setTimeout } from "@raftkv/base/timers";
+import type { Immediate, Timer } from "@raftkv/base/timers";
 
 /** An item in `Timeouts`. The list is intrusive, so a timeout allocates no extra object. */
 export class Timed {

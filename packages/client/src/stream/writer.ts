@@ -1,6 +1,6 @@
 import { DEFAULT_LIMITS, RaftKvError, appendLimitsOf } from "@raftkv/protocol";
-import { clearTimeout, setImmediate, setTimeout } from "@raftkv/protocol/timers";
-import type { Timer } from "@raftkv/protocol/timers";
+import { clearTimeout, setImmediate, setTimeout } from "@raftkv/base/timers";
+import type { Timer } from "@raftkv/base/timers";
 import { toPipelineSize } from "../kv/appender.js";
 import { appendCall } from "../calls/append-call.js";
 import type { AppendResult, AppendTarget, RecordsCall } from "../calls/append-call.js";

@@ -1,7 +1,7 @@
 import { RaftKvError } from "@raftkv/protocol";
 import type { LeaderHint } from "@raftkv/protocol";
-import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
-import type { Timer } from "@raftkv/protocol/timers";
+import { clearTimeout, performance, setTimeout } from "@raftkv/base/timers";
+import type { Timer } from "@raftkv/base/timers";
 import type { Connection, DialTarget, TopologyListener } from "./connection.js";
 import { Endpoints } from "./endpoints.js";
 import { splitAddress } from "../options/endpoint-list.js";

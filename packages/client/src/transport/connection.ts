@@ -28,7 +28,7 @@ import type {
   WireRequest,
 } from "@raftkv/protocol";
 import type { NameBook } from "@raftkv/protocol/internal/names";
-import { keepSocketsGoing, performance } from "@raftkv/protocol/timers";
+import { keepSocketsGoing, performance } from "@raftkv/base/timers";
 import type { RawData } from "ws";
 import { closeErrorOf, dialErrorOf, refusedUpgrade, unfitRuntime } from "./dial-errors.js";
 import { FrameBuilder } from "./frame-builder.js";

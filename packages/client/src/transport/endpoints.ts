@@ -1,5 +1,5 @@
 import type { EndpointReport, ErrorCode, MemberAddress, RaftKvError } from "@raftkv/protocol";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import { backoffMs } from "../base/backoff.js";
 import { HangUpError, TooManyClientsError } from "./dial-errors.js";
 

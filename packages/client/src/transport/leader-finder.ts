@@ -7,7 +7,7 @@ import type {
   MemberAddress,
   Welcome,
 } from "@raftkv/protocol";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import { backoffMs, wantedWaitMs } from "../base/backoff.js";
 import { ConnectionPool } from "./connection-pool.js";
 import type { ConnectionPoolOwner, Dial } from "./connection-pool.js";

@@ -1,5 +1,5 @@
 import type { EndpointReport, LeaderHint, RaftKvError } from "@raftkv/protocol";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import { backoffMs } from "../base/backoff.js";
 import type { Connection } from "./connection.js";
 import type { Endpoints } from "./endpoints.js";

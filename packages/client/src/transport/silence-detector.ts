@@ -1,7 +1,7 @@
 import type { Socket } from "node:net";
 import { LinkProgress } from "@raftkv/protocol";
-import { clearInterval, performance, setInterval } from "@raftkv/protocol/timers";
-import type { Timer } from "@raftkv/protocol/timers";
+import { clearInterval, performance, setInterval } from "@raftkv/base/timers";
+import type { Timer } from "@raftkv/base/timers";
 
 export interface SilentPeer {
   readonly ping: () => void;

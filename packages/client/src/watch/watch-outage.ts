@@ -1,5 +1,5 @@
 import type { RaftKvError } from "@raftkv/protocol";
-import { clearInterval, setInterval } from "@raftkv/protocol/timers";
+import { clearInterval, setInterval } from "@raftkv/base/timers";
 import { callListener } from "../base/listener.js";
 
 /** The callbacks that notify a program when its watch is disconnected and reconnected. */

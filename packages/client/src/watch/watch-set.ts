@@ -1,7 +1,7 @@
 import { RaftKvError } from "@raftkv/protocol";
 import type { Refusal, WatchEvents } from "@raftkv/protocol";
-import { clearInterval, clearTimeout, setInterval, setTimeout } from "@raftkv/protocol/timers";
-import type { Timer } from "@raftkv/protocol/timers";
+import { clearInterval, clearTimeout, setInterval, setTimeout } from "@raftkv/base/timers";
+import type { Timer } from "@raftkv/base/timers";
 import { EventBatch } from "./event-batch.js";
 import { backoffMs, wantedWaitMs } from "../base/backoff.js";
 import { WatchCall } from "./watch-call.js";

@@ -1,6 +1,6 @@
 import { failure } from "@raftkv/kit";
 import { RaftKvError } from "@raftkv/protocol";
-import { nextTurn } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { expect } from "chai";
 import { Appender, toPipelineSize } from "../../dist/kv/appender.js";
 import { put } from "../../dist/model/operations.js";

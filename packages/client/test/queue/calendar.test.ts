@@ -1,5 +1,5 @@
 import { codeOf } from "@raftkv/kit";
-import { setImmediate } from "@raftkv/protocol/timers";
+import { setImmediate } from "@raftkv/base/timers";
 import { expect } from "chai";
 import { Calendar } from "../../dist/queue/calendar.js";
 

@@ -1,7 +1,7 @@
 import { mock } from "node:test";
 import { closeWithTest, codeOf, failure, stopClock, stoppedClock } from "@raftkv/kit";
 import { RaftKvError } from "@raftkv/protocol";
-import { nextTurn } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { expect } from "chai";
 import { ClusterClock, refreshWithin } from "../../dist/queue/clock.js";
 import { dueMsOf } from "../../dist/queue/layout.js";

@@ -3,7 +3,7 @@
 import type { Client, RequestOptions, Stm } from "@raftkv/client";
 import { clock, closeWithTest, until } from "@raftkv/kit";
 import { Op } from "@raftkv/protocol";
-import { delay } from "@raftkv/protocol/timers";
+import { delay } from "@raftkv/base/timers";
 import { expect } from "chai";
 import { fakeCluster } from "../support/fake-cluster.js";
 import { holdBack } from "../support/held-requests.js";

@@ -1,7 +1,7 @@
 import { KeyValue, connect } from "@raftkv/client";
 import { PATIENCE_MS, byTier, until } from "@raftkv/kit";
 import { Op, encodeReplies, memberChangeReply, memberListReply } from "@raftkv/protocol";
-import { setTimeout } from "@raftkv/protocol/timers";
+import { setTimeout } from "@raftkv/base/timers";
 import { expect } from "chai";
 import { FakeNode, keyOf, servingScript } from "../support/fake-node.js";
 import { connected, failure, withFakeNodes } from "../support/help.js";

@@ -1,5 +1,5 @@
 import { stoppedClock } from "@raftkv/kit";
-import { nextTurn } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { expect } from "chai";
 import { Resumptions } from "../../dist/requests/resumptions.js";
 

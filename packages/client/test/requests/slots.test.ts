@@ -1,5 +1,5 @@
 import { RaftKvError } from "@raftkv/protocol";
-import { nextTurn } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { expect } from "chai";
 import { Slots } from "../../dist/requests/slots.js";
 

@@ -10,7 +10,7 @@ import {
   encodeRequests,
 } from "@raftkv/protocol";
 import type { ErrorCode, RangeRequest, StreamSeek } from "@raftkv/protocol";
-import { nextTurn } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import type { Call } from "../../dist/calls/call.js";
 import type { StreamContext } from "../../dist/reading/stream-context.js";
 import type { WatchFeed } from "../../dist/watch/watch-feed.js";

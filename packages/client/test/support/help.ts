@@ -4,7 +4,7 @@ import type { AddressInfo, Socket } from "node:net";
 import { connect } from "@raftkv/client";
 import type { Client, ConnectOptions, ErrorCode } from "@raftkv/client";
 import { RaftKvError } from "@raftkv/client";
-import { clearInterval, setInterval, setTimeout } from "@raftkv/protocol/timers";
+import { clearInterval, setInterval, setTimeout } from "@raftkv/base/timers";
 import { expect } from "chai";
 import { PATIENCE_MS, stepClock } from "@raftkv/kit";
 import { stopFakeNodes } from "./fake-node.js";

@@ -1,4 +1,4 @@
-import { nextTurn } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/base/timers";
 
 /** Lets everything happen that waits neither for a timer nor for a socket. */
 export async function settle(): Promise<void> {

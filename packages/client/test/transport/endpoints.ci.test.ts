@@ -1,7 +1,7 @@
 import { connect } from "@raftkv/client";
 import { PATIENCE_MS, clock, until } from "@raftkv/kit";
 import { Op, PROTOCOL_VERSION_MAX, decodeHelloAnswer, answerHello, DEFAULT_LIMITS } from "@raftkv/protocol";
-import { delay } from "@raftkv/protocol/timers";
+import { delay } from "@raftkv/base/timers";
 import { expect } from "chai";
 import { FakeNode, followingScript, refusal, servingScript } from "../support/fake-node.js";
 import type { Script } from "../support/fake-node.js";

@@ -1,7 +1,8 @@
 // Each of these calls takes one bounded step through the keys under a prefix, and returns where to continue.
 // A "place" argument is a prefix or a cursor. The calls need only a "login", since `Scan` skips unreadable keys.
 import { dueTimeOf } from "@raftkv/fsm";
-import { prefixRange, shownLease } from "@raftkv/protocol";
+import { shownLease } from "@raftkv/protocol";
+import { prefixRange } from "@raftkv/base";
 import { byteString, defineCall } from "../call.js";
 import { Scan } from "../scan.js";
 import type { View } from "../console-user.js";

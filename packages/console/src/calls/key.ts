@@ -1,4 +1,5 @@
-import { TTL_MS_MAX, keyTimeToLiveRequest, prefixRange, shownLease, singleKey } from "@raftkv/protocol";
+import { TTL_MS_MAX, keyTimeToLiveRequest, shownLease } from "@raftkv/protocol";
+import { prefixRange, singleKey } from "@raftkv/base";
 import type { Compare, KeyTimeToLiveReply, TxnOp } from "@raftkv/protocol";
 import { byteString, defineCall } from "../call.js";
 import { Refusal } from "../replies.js";

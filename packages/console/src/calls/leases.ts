@@ -1,7 +1,8 @@
 import { holdersIn, mustWaitBehind, valueFor } from "@raftkv/client/internal";
 import type { Contender } from "@raftkv/client/internal";
 import { DUE_MARKS_FROM, HANDLES_FROM } from "@raftkv/fsm";
-import { leaseTimeToLiveRequest, prefixRange, singleKey } from "@raftkv/protocol";
+import { leaseTimeToLiveRequest } from "@raftkv/protocol";
+import { prefixRange, singleKey } from "@raftkv/base";
 import type { LeaseTimeToLiveReply } from "@raftkv/protocol";
 import type { KeyValue } from "@raftkv/store";
 import { byteString, defineCall } from "../call.js";

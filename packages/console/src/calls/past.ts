@@ -7,7 +7,7 @@ import type { SkipReason } from "@raftkv/client/internal";
 import { lacksChanges, readHistory, runUndo, tooEarly } from "@raftkv/client/internal";
 import { QUEUES_PREFIX } from "@raftkv/client/queue-layout";
 import { AHEAD_MS_MAX, agoMsOf, lastMsOf, meansYesterday, momentOf } from "@raftkv/node/internal/moment";
-import { prefixRange, singleKey } from "@raftkv/protocol";
+import { prefixRange, singleKey } from "@raftkv/base";
 import type { HistoryPage, HistoryQuery, RevisionSummary, UndoQuery } from "@raftkv/protocol";
 import { byteString, defineCall } from "../call.js";
 import { Refusal } from "../replies.js";

@@ -2,7 +2,8 @@
 // stored in "chunks", one key for each append. A consumer keeps its "position" in an ordinary key: the number of its
 // next record, or a time at which to start.
 import { parsePosition, queueOfTimeStream, resumeOf } from "@raftkv/client/internal";
-import { chunkKey, chunkRange, decodeChunk, parseChunkKey, singleKey } from "@raftkv/protocol";
+import { chunkKey, chunkRange, decodeChunk, parseChunkKey } from "@raftkv/protocol";
+import { singleKey } from "@raftkv/base";
 import type { StreamInfo, StreamRecordBytes } from "@raftkv/protocol";
 import type { KeyValue } from "@raftkv/store";
 import { byteString, defineCall } from "../call.js";

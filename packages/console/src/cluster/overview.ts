@@ -1,7 +1,7 @@
 import { CLOCK_TOLERANCE_MS } from "@raftkv/fsm";
 import type { MemberVitals, Service } from "@raftkv/node";
 import { backupOf } from "@raftkv/node/internal/light";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import { Curves, KEPT_SECONDS } from "./curves.js";
 import type { Vitals } from "./curves.js";
 import { certificateEndMs, diagnose } from "./findings.js";

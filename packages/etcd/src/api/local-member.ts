@@ -1,7 +1,7 @@
 import type { StateMachine } from "@raftkv/fsm";
 import type { ServiceConnection, Service, Read, RequestRefusal } from "@raftkv/node";
 import { ElectionWait, conditionOf } from "@raftkv/node/internal";
-import { setTimeout } from "@raftkv/protocol/timers";
+import { setTimeout } from "@raftkv/base/timers";
 import { Identities } from "./identities.js";
 import type { Identity } from "./identities.js";
 import { memberIdOf } from "./member-ids.js";

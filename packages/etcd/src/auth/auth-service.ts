@@ -1,5 +1,6 @@
 import type { RequestRefusal } from "@raftkv/node";
-import { AUTH_NAME_BYTES_MAX, PASSWORD_BYTES_MAX, singleKey } from "@raftkv/protocol";
+import { AUTH_NAME_BYTES_MAX, PASSWORD_BYTES_MAX } from "@raftkv/protocol";
+import { singleKey } from "@raftkv/base";
 import type { AuthChange, AuthQuery, AuthView, Permission } from "@raftkv/protocol";
 import { asyncRoute } from "../api/caller.js";
 import type { Caller } from "../api/caller.js";
@@ -164,11 +165,11 @@ function checkNames(authRequest: AuthChange | AuthQuery): void {
 function toPermission({ access, range: { end, start } }: Permission, role: string) {
   // etcd reports "all keys" with the start key "\0", except for the root role, where the key is empty.
   const isAllKeys = start.length === 0 && end === null && role !== "root";
-  const isOneKey = end !== null && Buffer.compare(end, singleKey(start).end ?? start) === 0;
+  const isSingleKey = end !== null && Buffer.compare(end, singleKey(start).end ?? start) === 0;
   return {
     permType: ACCESSES.indexOf(access),
     key: isAllKeys ? FIRST_KEY : start,
-    range_end: isOneKey ? NO_BYTES : (end ?? TO_THE_END),
+    range_end: isSingleKey ? NO_BYTES : (end ?? TO_THE_END),
   };
 }
 

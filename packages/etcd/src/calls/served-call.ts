@@ -1,4 +1,4 @@
-import { performance, setTimeout } from "@raftkv/protocol/timers";
+import { performance, setTimeout } from "@raftkv/base/timers";
 import type { StreamCount } from "../http2/streams.js";
 import { REQUEST_TOO_LARGE, ownError } from "../wire/errors.js";
 import type { Method } from "../wire/method.js";

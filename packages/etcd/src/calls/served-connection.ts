@@ -1,7 +1,7 @@
 import type { Socket } from "node:net";
 import type { ProtocolConnection, ProtocolHost, KeptAccount } from "@raftkv/node";
 import { LinkProgress } from "@raftkv/protocol";
-import { performance, setImmediate } from "@raftkv/protocol/timers";
+import { performance, setImmediate } from "@raftkv/base/timers";
 import { Roster } from "../http2/roster.js";
 import { Election, KV, Lease, Lock } from "../wire/index.js";
 import type { CallHost, ServedCall, Shared } from "./served-call.js";

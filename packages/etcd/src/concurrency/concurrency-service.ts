@@ -2,7 +2,7 @@
 // the lock or is the leader. A `LeaderKey` names that key, with its create revision as `rev`.
 import type { KeyValue as Entry } from "@raftkv/store";
 import type { WatchEvent } from "@raftkv/node";
-import { prefixRange, singleKey } from "@raftkv/protocol";
+import { prefixRange, singleKey } from "@raftkv/base";
 import { asyncRoute, runCall } from "../api/caller.js";
 import type { Caller } from "../api/caller.js";
 import { refuse } from "../wire/errors.js";

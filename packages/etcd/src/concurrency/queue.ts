@@ -4,9 +4,10 @@
  */
 import type { KeyValue as Entry } from "@raftkv/store";
 import type { WatchEvent } from "@raftkv/node";
-import { EVERYTHING, prefixRange, singleKey } from "@raftkv/protocol";
+import { EVERYTHING } from "@raftkv/protocol";
+import { prefixRange, singleKey } from "@raftkv/base";
 import type { Compare, KeyRange, TxnGet, TxnPut } from "@raftkv/protocol";
-import { clearInterval, setInterval } from "@raftkv/protocol/timers";
+import { clearInterval, setInterval } from "@raftkv/base/timers";
 import type { Caller } from "../api/caller.js";
 import { RangeScan } from "../kv/range-scan.js";
 import { checkPut } from "../kv/validate.js";

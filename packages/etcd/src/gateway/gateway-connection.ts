@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import { ServedConnection } from "../calls/served-connection.js";
 import type { ServedRoute } from "../calls/served-route.js";
 import type { GatewayCall } from "./gateway-call.js";

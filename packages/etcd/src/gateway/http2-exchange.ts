@@ -3,7 +3,7 @@ import { EventEmitter } from "node:events";
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { Readable } from "node:stream";
-import { queueMicrotask } from "@raftkv/protocol/timers";
+import { queueMicrotask } from "@raftkv/base/timers";
 import { ByteQueue } from "@raftkv/protocol/internal";
 import { encodeHeaders } from "../http2/header-encoder.js";
 import type { RequestHead } from "../http2/request-head.js";

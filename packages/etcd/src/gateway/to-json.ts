@@ -1,10 +1,11 @@
+import { asBuffer } from "@raftkv/base";
 import { decode } from "../wire/decode.js";
 import { isDefault } from "../wire/encode.js";
 import type { Field, Id, MessageType } from "../wire/schema.js";
 
 /** Formats a message like etcd's gateway: bytes in base64, 64-bit integers as strings, enums by name, no defaults. */
 export function toJson(type: MessageType<unknown>, message: unknown): string {
-  const values = message instanceof Uint8Array ? decode(type, bufferOf(message)) : message;
+  const values = message instanceof Uint8Array ? decode(type, asBuffer(message)) : message;
   let text = "";
   for (const field of type.fields) {
     const value = (values as Readonly<Record<string, unknown>>)[field.name];
@@ -25,7 +26,7 @@ function valueOf({ kind, names, type }: Field, value: unknown): string {
   if (type !== null) return toJson(type(), value);
   switch (kind) {
     case "bytes":
-      return `"${bufferOf(value as Uint8Array).toString("base64")}"`;
+      return `"${asBuffer(value as Uint8Array).toString("base64")}"`;
     case "enum":
       return JSON.stringify(names[value as number] ?? value);
     case "bool":
@@ -36,8 +37,4 @@ function valueOf({ kind, names, type }: Field, value: unknown): string {
     default:
       return `"${value as Id}"`;
   }
-}
-
-function bufferOf(bytes: Uint8Array): Buffer {
-  return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }

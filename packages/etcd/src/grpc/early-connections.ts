@@ -1,5 +1,5 @@
 import type { Socket } from "node:net";
-import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
+import { clearTimeout, setTimeout } from "@raftkv/base/timers";
 
 /**
  * Holds new gRPC connections until the node has started, as etcd does. Clients see the node

@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { ProtocolHandler, ProtocolHost, Logger, ResolvedNodeOptions } from "@raftkv/node";
-import { setImmediate } from "@raftkv/protocol/timers";
+import { setImmediate } from "@raftkv/base/timers";
 import { GatewayConnection } from "../gateway/gateway-connection.js";
 import { answerJson } from "../gateway/json-errors.js";
 import type { Route } from "../calls/call.js";

@@ -1,5 +1,5 @@
 import type { Duplex } from "node:stream";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import { ControlBudget } from "./control-budget.js";
 import { ConnectionError, ERROR } from "./errors.js";
 import { FrameReader } from "./frame-reader.js";

@@ -1,4 +1,4 @@
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import { ConnectionError, ERROR } from "./errors.js";
 
 const PERIOD_SECONDS = 10;

@@ -1,4 +1,4 @@
-import { setTimeout } from "@raftkv/protocol/timers";
+import { setTimeout } from "@raftkv/base/timers";
 import type { FrameWriter } from "./frame-writer.js";
 import { FLAG, FRAME } from "./frames.js";
 

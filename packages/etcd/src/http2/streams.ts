@@ -1,5 +1,5 @@
 import { ByNumber } from "@raftkv/protocol";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import type { ControlBudget } from "./control-budget.js";
 import { ConnectionError, ERROR } from "./errors.js";
 import type { FrameWriter } from "./frame-writer.js";

@@ -3,7 +3,8 @@
 // `rangeOf` returns null for a range that can hold no key, and `clamped` limits an int64 to a safe integer from 0 up.
 // A get's `extra` is set only where needed. It holds a past `revision` (0 is the current one), a sort target, and
 // `countAll`, which asks for the number of all keys in the range.
-import { EVERYTHING, PLAIN_PUT, singleKey } from "@raftkv/protocol";
+import { EVERYTHING, PLAIN_PUT } from "@raftkv/protocol";
+import { singleKey } from "@raftkv/base";
 import type { Compare, CompareRelation, NestedTxn, TxnGet, TxnOp, TxnPut } from "@raftkv/protocol";
 import { leaseNumberOf } from "../api/lease-ids.js";
 import { COMPARE_RESULT, COMPARE_TARGET, NO_BYTES, SORT_ORDER } from "../wire/index.js";
@@ -67,9 +68,9 @@ function getOf(request: RangeRequest): TxnGet {
   // here, and leave the sort to the code that builds the response. The sort may need the values, so fetch them too.
   if (!countOnly && sortsFirstKeysOnly(request))
     return { ...get, limit: limit + 1, keysOnly: false, extra: { revision, sortBy: "key", countAll: true } };
-  const isOneKey = request.range_end.length === 0;
-  const sortBy = countOnly || isOneKey ? "key" : (SORT_TARGETS[request.sort_target] ?? "key");
-  const countAll = !countOnly && (hasBounds(request) || (limit > 0 && !isOneKey));
+  const isSingleKey = request.range_end.length === 0;
+  const sortBy = countOnly || isSingleKey ? "key" : (SORT_TARGETS[request.sort_target] ?? "key");
+  const countAll = !countOnly && (hasBounds(request) || (limit > 0 && !isSingleKey));
   const needsExtra = revision !== 0 || sortBy !== "key" || countAll;
   return needsExtra ? { ...get, extra: { revision, sortBy, countAll } } : get;
 }

@@ -1,5 +1,5 @@
 import type { KeyValue as Entry } from "@raftkv/store";
-import { singleKey } from "@raftkv/protocol";
+import { singleKey } from "@raftkv/base";
 import type { KeyRange } from "@raftkv/protocol";
 import type { LeaseIds } from "../api/lease-ids.js";
 import type { Init, KeyValue } from "../wire/index.js";

@@ -2,7 +2,7 @@
 import type { CommandResult } from "@raftkv/fsm";
 import type { KeyValue as Entry } from "@raftkv/store";
 import type { ServiceData, Read, RequestRefusal, WriteAnswer } from "@raftkv/node";
-import { singleKey } from "@raftkv/protocol";
+import { singleKey } from "@raftkv/base";
 import type { KeyRange } from "@raftkv/protocol";
 import { statusOfRefused } from "../wire/errors.js";
 import type { LocalMember } from "../api/local-member.js";

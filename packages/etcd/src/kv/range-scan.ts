@@ -1,5 +1,5 @@
 import type { HeldRevision, KeyValue, RangeList, RangeQuery } from "@raftkv/store";
-import { singleKey } from "@raftkv/protocol";
+import { singleKey } from "@raftkv/base";
 import type { KeyRange } from "@raftkv/protocol";
 import type { Caller } from "../api/caller.js";
 

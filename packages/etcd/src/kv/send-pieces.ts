@@ -1,4 +1,4 @@
-import { clearInterval, nextTurn, setInterval } from "@raftkv/protocol/timers";
+import { clearInterval, nextTurn, setInterval } from "@raftkv/base/timers";
 import type { Caller } from "../api/caller.js";
 import { ownError } from "../wire/errors.js";
 import type { Call } from "../calls/call.js";

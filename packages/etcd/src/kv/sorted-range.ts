@@ -1,5 +1,5 @@
 import type { KeyRange } from "@raftkv/protocol";
-import { nextTurn } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import type { KeyValue as Entry } from "@raftkv/store";
 import { RangeResponse, SORT_TARGET, encode } from "../wire/index.js";
 import type { RangeRequest } from "../wire/index.js";

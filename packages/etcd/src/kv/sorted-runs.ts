@@ -1,4 +1,4 @@
-import { nextTurn } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/base/timers";
 
 /** The number of elements merged per event-loop turn (C5). */
 const MERGED_PER_TURN = 16_384;

@@ -1,5 +1,5 @@
 import type { Login } from "@raftkv/node";
-import { setImmediate } from "@raftkv/protocol/timers";
+import { setImmediate } from "@raftkv/base/timers";
 import { PERMISSION_DENIED, statusOfRefused } from "../wire/errors.js";
 import type { LocalMember } from "../api/local-member.js";
 import type { Call, RequestListener } from "../calls/call.js";

@@ -1,6 +1,7 @@
 // etcd's clients name a lease by a 64-bit ID, and the state machine by a number that is a safe integer. `leaseNumberOf`
 // converts an ID, and `LeaseIds` converts back. The flag of `refuseUnderAlarm` says whether the call grows the store.
-import { EVERYTHING, Op, REPLY_ERROR, leaseTimeToLiveRequest, singleKey } from "@raftkv/protocol";
+import { EVERYTHING, Op, REPLY_ERROR, leaseTimeToLiveRequest } from "@raftkv/protocol";
+import { singleKey } from "@raftkv/base";
 import { asyncRoute } from "../api/caller.js";
 import type { Caller } from "../api/caller.js";
 import { LEASE_NOT_FOUND, TTL_TOO_LARGE, refuse } from "../wire/errors.js";

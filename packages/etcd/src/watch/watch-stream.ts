@@ -1,5 +1,5 @@
 import type { WatchEvent, WatchSink, WatchGroup, RequestRefusal } from "@raftkv/node";
-import { queueMicrotask } from "@raftkv/protocol/timers";
+import { queueMicrotask } from "@raftkv/base/timers";
 import { COMPACTED, REQUEST_TOO_LARGE, statusOf } from "../wire/errors.js";
 import type { LocalMember } from "../api/local-member.js";
 import { LOG_IN_AGAIN, PERMISSION_LOST, reasonOfDenial } from "./denials.js";

@@ -1,5 +1,5 @@
 import type { Compare } from "@raftkv/protocol/model";
-import { compareBytes } from "../bytes/bytes.js";
+import { compareBytes } from "@raftkv/base";
 import { isDueMark } from "../state/lease-numbers.js";
 import type { KeyValue } from "@raftkv/store";
 

@@ -1,10 +1,10 @@
 import type { KeyRange, TxnDelete, TxnIncrement, TxnPut } from "@raftkv/protocol/model";
+import { singleKey } from "@raftkv/base";
 import { withOneAllKeys } from "../auth/all-keys.js";
 import type { UsersChange } from "../auth/users-change.js";
 import { PERMISSIONS_FORMAT } from "../command/log-format.js";
 import { changedCatalog, wrongRoute } from "../state/catalog-change.js";
 import type { ChosenLease, Command } from "../command/command.js";
-import { rangeOfKey } from "../bytes/key-range.js";
 import type { MachineState } from "../state/machine-state.js";
 import type { MutationBatch } from "@raftkv/store";
 import { refused } from "../command/result.js";
@@ -147,7 +147,7 @@ function evaluateIncrement(command: TxnIncrement, { batch, state }: EntryContext
 }
 
 function routeOfKey(key: Uint8Array, state: MachineState): Refused | null {
-  return state.ownsAllKeys ? null : routeOf(rangeOfKey(key), state);
+  return state.ownsAllKeys ? null : routeOf(singleKey(key), state);
 }
 
 /**

@@ -2,11 +2,11 @@
 // asynchronously. `decide` then evaluates the command from the loaded data.
 
 import type { Compare, KeyRange, Txn, TxnAppend, TxnDelete, TxnGet, TxnOp } from "@raftkv/protocol/model";
+import { isSingleKey, rangesIntersect, singleKey } from "@raftkv/base";
 import { nameOf } from "../bytes/bytes.js";
 import { compareHolds } from "./compare.js";
 import { LARGE_DELETE_FACTOR } from "../command/command.js";
 import type { Command, DeleteCommand } from "../command/command.js";
-import { isOneKey, rangesIntersect, rangeOfKey } from "../bytes/key-range.js";
 import { SKIPS_FORMAT } from "../command/log-format.js";
 import type { MachineState } from "../state/machine-state.js";
 import type { HeldRevision, RangeQuery, Store } from "@raftkv/store";
@@ -72,7 +72,7 @@ export interface Loaded {
 export function mustLoad(command: Command, state: MachineState, logTimeMs: number): command is LoadedCommand {
   switch (command.kind) {
     case "delete":
-      return !isOneKey(command.range);
+      return !isSingleKey(command.range);
     case "txn":
       return txnNeedsLoad(command, state);
     case "append":
@@ -283,7 +283,7 @@ class Loader implements Loaded {
         this.refusal = refused("TOO_LARGE", { rangeDeleteKeysMax });
         return false;
       }
-      range = { start: rangeOfKey(last.key).end ?? last.key, end: range.end };
+      range = { start: singleKey(last.key).end ?? last.key, end: range.end };
     }
   }
 
@@ -293,15 +293,15 @@ class Loader implements Loaded {
       switch (op.kind) {
         case "put":
         case "increment":
-          this.#writtenRanges.push(rangeOfKey(op.key));
+          this.#writtenRanges.push(singleKey(op.key));
           break;
         case "delete":
-          if (!isOneKey(op.range)) await this.#loadRange(op);
+          if (!isSingleKey(op.range)) await this.#loadRange(op);
           this.#writtenRanges.push(op.range);
           break;
         case "get":
           if (requestedRevision(op) !== 0) await this.#loadPastGet(op, requestedRevision(op));
-          else if (!isOneKey(op.range)) await this.#loadRange(op);
+          else if (!isSingleKey(op.range)) await this.#loadRange(op);
           break;
         case "append":
           await this.#loadAppend(op);
@@ -373,7 +373,7 @@ class Loader implements Loaded {
 
 /** Whether a transaction reads ranges or past revisions, or may create a stream. */
 function txnNeedsLoad(txn: Txn, state: MachineState): boolean {
-  if (txn.compares.some(({ range }) => !isOneKey(range))) return true;
+  if (txn.compares.some(({ range }) => !isSingleKey(range))) return true;
   for (const op of txn.then) if (opNeedsLoad(op, state)) return true;
   for (const op of txn.else) if (opNeedsLoad(op, state)) return true;
   return false;
@@ -389,9 +389,9 @@ function opNeedsLoad(op: TxnOp, state: MachineState): boolean {
     case "txn":
       return txnNeedsLoad(op, state);
     case "get":
-      return requestedRevision(op) !== 0 || !isOneKey(op.range);
+      return requestedRevision(op) !== 0 || !isSingleKey(op.range);
     case "delete":
-      return !isOneKey(op.range);
+      return !isSingleKey(op.range);
   }
 }
 

@@ -1,8 +1,7 @@
 // Filters, sorts and limits the results of a get in a transaction.
 import type { GetExtra, KeyRange, SortTarget, TxnGet } from "@raftkv/protocol/model";
 import type { HeldRevision, KeyValue, RangeQuery, RangeResult } from "@raftkv/store";
-import { compareBytes } from "../bytes/bytes.js";
-import { rangeOfKey } from "../bytes/key-range.js";
+import { compareBytes, singleKey } from "@raftkv/base";
 import { entriesBytes } from "../command/result-codec.js";
 import { NO_VALUE } from "./txn-view.js";
 
@@ -102,7 +101,7 @@ async function readSorted(
 function restOf({ end }: KeyRange, page: Found): KeyRange | null {
   const last = page.entries.at(-1);
   if (!page.more || last === undefined) return null;
-  return { start: rangeOfKey(last.key).end ?? last.key, end };
+  return { start: singleKey(last.key).end ?? last.key, end };
 }
 
 function hasRevisionFilter(get: TxnGet): boolean {

@@ -1,6 +1,6 @@
 import type { KeyRange, TxnPut } from "@raftkv/protocol/model";
-import { compareBytes, nameOf } from "../bytes/bytes.js";
-import { rangeContains } from "../bytes/key-range.js";
+import { compareBytes, rangeContains } from "@raftkv/base";
+import { nameOf } from "../bytes/bytes.js";
 import type { PlannedWrite } from "../sharing/prefix-quotas.js";
 import { isDueMark } from "../state/lease-numbers.js";
 import type { KeyValue, MutationBatch, RangeList } from "@raftkv/store";

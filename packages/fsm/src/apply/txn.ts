@@ -22,9 +22,9 @@ import type {
   TxnOp,
   TxnPut,
 } from "@raftkv/protocol/model";
+import { rangeContains, singleKey } from "@raftkv/base";
 import { wrongRoute } from "../state/catalog-change.js";
 import { compareHolds } from "./compare.js";
-import { rangeContains, rangeOfKey } from "../bytes/key-range.js";
 import { invariant } from "@raftkv/store";
 import type { HeldRevision, KeyValue, MutationBatch, Store } from "@raftkv/store";
 import { loadReads } from "./loading.js";
@@ -383,5 +383,5 @@ function wrongRouteOf(txn: Txn, state: MachineState): Refused | null {
 
 function rangeOf(op: Exclude<TxnOp, NestedTxn>): KeyRange {
   if (op.kind === "append") return streamRange(op.name);
-  return op.kind === "put" || op.kind === "increment" ? rangeOfKey(op.key) : op.range;
+  return op.kind === "put" || op.kind === "increment" ? singleKey(op.key) : op.range;
 }

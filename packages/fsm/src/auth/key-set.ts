@@ -1,5 +1,5 @@
 import type { KeyRange } from "@raftkv/protocol/model";
-import { compareBytes } from "../bytes/bytes.js";
+import { compareBytes } from "@raftkv/base";
 
 /** A union of key ranges. Adjacent ranges are merged, so several permissions together can cover one request. */
 export class KeySet {

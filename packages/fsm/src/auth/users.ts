@@ -1,7 +1,7 @@
 import type { KeyRange, Permission } from "@raftkv/protocol/model";
+import { compareBytes } from "@raftkv/base";
 import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
-import { compareBytes } from "../bytes/bytes.js";
 import { refused } from "../command/result.js";
 import type { Refused } from "../command/result.js";
 import { encodePiece } from "../state/small-state.js";

@@ -1,5 +1,4 @@
-/** The largest number that is safe for 32-bit shifts. */
-const BITWISE_MAX = 0x7fff_ffff;
+import { varintBytes, writeVarint } from "@raftkv/base";
 
 /**
  * Writes numbers and bytes into `target`, starting at `at`. With a null target the writer only counts bytes. One
@@ -22,17 +21,7 @@ export class ByteWriter {
   /** Unsigned LEB128, up to 2^53 - 1. */
   varint(value: number): void {
     const target = this.#target;
-    let rest = value;
-    for (; rest > BITWISE_MAX; this.at += 1) {
-      if (target !== null) target[this.at] = (rest % 0x80) | 0x80;
-      rest = Math.floor(rest / 0x80);
-    }
-    for (; rest >= 0x80; this.at += 1) {
-      if (target !== null) target[this.at] = (rest & 0x7f) | 0x80;
-      rest >>>= 7;
-    }
-    if (target !== null) target[this.at] = rest;
-    this.at += 1;
+    this.at = target === null ? this.at + varintBytes(value) : writeVarint(target, this.at, value);
   }
 
   /** Unsigned, little-endian, in 6 bytes. */

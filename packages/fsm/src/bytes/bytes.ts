@@ -1,14 +1,5 @@
 const CHUNK_BYTES = 8192;
 
-export function compareBytes(a: Uint8Array, b: Uint8Array): number {
-  const shared = a.length < b.length ? a.length : b.length;
-  for (let i = 0; i < shared; i++) {
-    const difference = (a[i] ?? 0) - (b[i] ?? 0);
-    if (difference !== 0) return difference;
-  }
-  return a.length - b.length;
-}
-
 /** Decodes bytes as latin1. The string can be a `Map` key and sorts in the same order as the bytes. */
 export function nameOf(bytes: Uint8Array): string {
   if (bytes.length <= CHUNK_BYTES) return fromCharacters(bytes);

@@ -10,9 +10,9 @@ import type {
   TxnOp,
   TxnPut,
 } from "@raftkv/protocol/model";
+import { isSingleKey, singleKey } from "@raftkv/base";
 import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
-import { isOneKey, rangeOfKey } from "../bytes/key-range.js";
 import type { DeleteCommand } from "./command.js";
 import { readAppend, writeAppend } from "./stream-codec.js";
 
@@ -238,7 +238,7 @@ function readCompare(reader: ByteReader): Compare {
 }
 
 function writeRange(writer: ByteWriter, range: KeyRange): void {
-  const oneKey = isOneKey(range);
+  const oneKey = isSingleKey(range);
   writer.byte(oneKey ? ONE_KEY : range.end === null ? UNBOUNDED : BOUNDED);
   writer.blob(range.start);
   if (!oneKey && range.end !== null) writer.blob(range.end);
@@ -249,7 +249,7 @@ function readRange(reader: ByteReader): KeyRange {
   const start = reader.blob();
   switch (form) {
     case ONE_KEY:
-      return rangeOfKey(start);
+      return singleKey(start);
     case BOUNDED:
       return { start, end: reader.blob() };
     case UNBOUNDED:

@@ -1,9 +1,9 @@
 import type { Compare, KeyRange, Txn, TxnOp } from "@raftkv/protocol/model";
-import { compareBytes, lowerBound, nameOf } from "../bytes/bytes.js";
+import { compareBytes, isEmptyRange } from "@raftkv/base";
+import { lowerBound, nameOf } from "../bytes/bytes.js";
 import { routesProblem } from "../state/catalog-change.js";
 import type { Command } from "./command.js";
 import { CommandTooLargeError, InvalidCommandError } from "../errors.js";
-import { isEmptyRange } from "../bytes/key-range.js";
 import { SETTING_NAMES } from "../state/settings.js";
 
 /** The limits that a node checks before proposing a command. They are not checked again on apply (C7, F1). */

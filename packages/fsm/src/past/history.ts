@@ -1,6 +1,6 @@
 import type { HistoryQuery, KeyRange } from "@raftkv/protocol/model";
 import type { Past, Version } from "@raftkv/store";
-import { isOneKey } from "../bytes/key-range.js";
+import { isSingleKey } from "@raftkv/base";
 import type { QueryBookmarks } from "./bookmarks.js";
 
 /** A summary names this many of its revision's keys. */
@@ -83,7 +83,7 @@ export async function tallyRevisions(
 
 /** Like `Past.latestIn`, but looks a single key up directly, because a scan must first sort recently written keys. */
 export function latestIn(past: Past, range: KeyRange, fromRevision: number): ReturnType<Past["latestIn"]> {
-  if (!isOneKey(range)) return past.latestIn(range, fromRevision);
+  if (!isSingleKey(range)) return past.latestIn(range, fromRevision);
   const last = past.lastChange(range.start, past.revision);
   return Promise.resolve({ versions: last === null ? [] : [last], next: null });
 }

@@ -3,7 +3,7 @@
 // "selected" if it matches the query's author and revisions. A `Version` whose `version` is 0 is a deletion.
 import type { KeyChange } from "@raftkv/protocol/model";
 import type { Past, Version } from "@raftkv/store";
-import { compareBytes } from "../bytes/bytes.js";
+import { compareBytes } from "@raftkv/base";
 import { isDueMark } from "../state/lease-numbers.js";
 import { isOfLock } from "./bookkeeping.js";
 import { isOfExpiry, isOfUndo, mayUndoFrom } from "./stamps.js";

@@ -3,8 +3,7 @@
 // `revision`.
 import type { KeyChange, Undo, UndoVerdict } from "@raftkv/protocol/model";
 import type { Past, Version } from "@raftkv/store";
-import { compareBytes } from "../bytes/bytes.js";
-import { rangeOfKey } from "../bytes/key-range.js";
+import { compareBytes, singleKey } from "@raftkv/base";
 import { refused } from "../command/result.js";
 import type { Refused } from "../command/result.js";
 import { wrongRoute } from "../state/catalog-change.js";
@@ -88,7 +87,7 @@ export async function loadUndo(
   let restoredBytes = 0;
   let readBytes = 0;
   for (const change of changes) {
-    const routeRefusal = wrongRoute(state.catalog, state.groupId, rangeOfKey(change.key));
+    const routeRefusal = wrongRoute(state.catalog, state.groupId, singleKey(change.key));
     if (routeRefusal !== null) return routeRefusal;
     const judgement = judge(change, past, state, logTimeMs);
     restoredBytes += judgement.wanted?.value.length ?? 0;

@@ -5,12 +5,11 @@
 // reports each write to `changing`. Finally, `settle` adds those writes to the figures.
 import { QUOTA_LIMITS } from "@raftkv/protocol/internal";
 import type { QuotaChange, QuotaStatus } from "@raftkv/protocol/internal";
-import { prefixRange } from "@raftkv/store";
+import { compareBytes, prefixRange, singleKey } from "@raftkv/base";
 import type { MutationBatch, PlacedPut, Store } from "@raftkv/store";
 import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
-import { compareBytes, nameOf } from "../bytes/bytes.js";
-import { rangeOfKey } from "../bytes/key-range.js";
+import { nameOf } from "../bytes/bytes.js";
 import { OVERDRAFT_FORMAT, STEPS_FORMAT } from "../command/log-format.js";
 import { refused } from "../command/result.js";
 import type { CommandResult, Refused } from "../command/result.js";
@@ -124,7 +123,7 @@ export class PrefixQuotas {
     const page = new Effect();
     for (const { key, value } of entries) page.add(key, value, null);
     const last = more ? entries.at(-1) : undefined;
-    return { page, uncounted: last === undefined ? null : rangeOfKey(last.key).end };
+    return { page, uncounted: last === undefined ? null : singleKey(last.key).end };
   }
 
   /** Sets, changes or removes a quota, and adds the page that `countMore` has counted for it. */

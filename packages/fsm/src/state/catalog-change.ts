@@ -1,9 +1,8 @@
 // The catalog is a list of routes, each of which assigns a key range to a Raft group. A change lists all routes, and
 // gives a new one the id 0.
 import type { KeyRange, RouteChange } from "@raftkv/protocol/model";
-import { compareBytes } from "../bytes/bytes.js";
+import { compareBytes, isEmptyRange, rangesIntersect } from "@raftkv/base";
 import type { Catalog, Route } from "./catalog.js";
-import { isEmptyRange, rangesIntersect } from "../bytes/key-range.js";
 import { refused } from "../command/result.js";
 import type { Refused } from "../command/result.js";
 

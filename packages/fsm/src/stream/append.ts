@@ -1,6 +1,7 @@
 import type { TxnAppend, TxnPut } from "@raftkv/protocol/model";
 import type { MutationBatch } from "@raftkv/store";
-import { compareBytes, nameOf } from "../bytes/bytes.js";
+import { compareBytes } from "@raftkv/base";
+import { nameOf } from "../bytes/bytes.js";
 import { HEAD_BYTES, KEY_TAIL_BYTES, chunkKey, countRecords, writeChunk, writeChunkKey } from "./chunk.js";
 import type { ChunkHead, ChunkPosition } from "./chunk.js";
 import type { MachineState } from "../state/machine-state.js";

@@ -1,7 +1,7 @@
 import { expect } from "chai";
+import { singleKey } from "@raftkv/base";
 import { LeaseGuard } from "../../dist/auth/lease-guard.js";
 import { ROOT_RIGHTS, Rights } from "../../dist/auth/rights.js";
-import { rangeOfKey } from "../../dist/bytes/key-range.js";
 
 // To use a lease, a user must be allowed to write all of its keys. `LeaseGuard.forbidden` returns the leases that fail
 // this check, and `isKnownToPass` says whether the check can be skipped.
@@ -10,7 +10,7 @@ import { rangeOfKey } from "../../dist/bytes/key-range.js";
 const [EMPTY, USED, UNKNOWN] = [1, 2, 3];
 const writerOf = (...keys: string[]) =>
   new Rights(
-    keys.map((key) => ({ access: "write", range: rangeOfKey(Buffer.from(key)) })),
+    keys.map((key) => ({ access: "write", range: singleKey(Buffer.from(key)) })),
     false,
   );
 

@@ -13,7 +13,7 @@ import {
   tuple,
 } from "fast-check";
 import type { Arbitrary } from "fast-check";
-import { rangeOfKey } from "@raftkv/fsm";
+import { singleKey } from "@raftkv/base";
 import type { Command, Compare, Delete, Get, Op, Put, Txn } from "@raftkv/fsm";
 import type { KeyRange } from "@raftkv/store";
 import { chunkKey } from "@raftkv/protocol";
@@ -109,7 +109,7 @@ const lease = oneof(
   { weight: 3, arbitrary: integer({ min: 1, max: 7 }) },
 );
 const range: Arbitrary<KeyRange> = oneof(
-  { weight: 2, arbitrary: key.map((start) => rangeOfKey(start)) },
+  { weight: 2, arbitrary: key.map((start) => singleKey(start)) },
   { weight: 3, arbitrary: record({ start: key, end: oneof(key, constant(null)) }) },
 );
 const ttlMs = constantFrom(1, 50, 500, 5_000);

@@ -1,4 +1,5 @@
-import { NO_SESSION, encodeInto, encodedSize, rangeOfKey } from "@raftkv/fsm";
+import { NO_SESSION, encodeInto, encodedSize } from "@raftkv/fsm";
+import { singleKey } from "@raftkv/base";
 import type { Command, CommittedEntry, Compare, Delete, Get, Op, Put, Txn } from "@raftkv/fsm";
 import { rm } from "node:fs/promises";
 import { temporaryDirectory } from "@raftkv/kit";
@@ -41,7 +42,7 @@ export const delRange = (start: string, end: string | null, wantPrevious = false
 });
 export const del = (key: string): Delete => ({
   kind: "delete",
-  range: rangeOfKey(bytes(key)),
+  range: singleKey(bytes(key)),
   wantPrevious: false,
 });
 
@@ -66,7 +67,7 @@ export function entries(
 /** A get inside a transaction. With a null `end`, it reads only the key `start`. */
 export const get = (start: string, end: string | null = null, given: Partial<Get> = {}): Get => ({
   kind: "get",
-  range: end === null ? rangeOfKey(bytes(start)) : { start: bytes(start), end: bytes(end) },
+  range: end === null ? singleKey(bytes(start)) : { start: bytes(start), end: bytes(end) },
   limit: 0,
   order: "ascending",
   keysOnly: false,

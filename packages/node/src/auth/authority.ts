@@ -1,9 +1,10 @@
 import type { Socket } from "node:net";
-import type { AuthChange, ClientOrigin, LoginResult } from "@raftkv/protocol";
+import type { AuthChange, LoginResult } from "@raftkv/protocol";
+import type { ClientOrigin } from "@raftkv/protocol/peer";
 import { MEMBER_USER } from "@raftkv/fsm";
 import type { Command, User, UsersView } from "@raftkv/fsm";
 import { AUTH_NAME_BYTES_MAX, PASSWORD_BYTES_MAX } from "@raftkv/protocol";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import { readRefusal } from "../group/serving.js";
 import type { ServingGroup } from "../group/serving.js";
 import type { RequestRefusal } from "../base/refusals.js";

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from "node:http";
-import { delay, performance } from "@raftkv/protocol/timers";
+import { delay, performance } from "@raftkv/base/timers";
 import type { RequestRefusal } from "../base/refusals.js";
 import type { NodeOptions } from "../settings/node-options.js";
 import type { Authority } from "./authority.js";

@@ -2,7 +2,7 @@ import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import { MEMBER_USER, ROOT } from "@raftkv/fsm";
 import type { UsersView } from "@raftkv/fsm";
-import type { ClientOrigin } from "@raftkv/protocol";
+import type { ClientOrigin } from "@raftkv/protocol/peer";
 import { isServerOf } from "../settings/certificates.js";
 import { storedName } from "./names.js";
 

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { rename, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { LogFloor } from "@raftkv/protocol";
+import type { LogFloor } from "@raftkv/protocol/peer";
 import { checkedJson, parseCheckedJson } from "./checked-json.js";
 
 function pathIn(dataDir: string): string {

@@ -1,4 +1,5 @@
-import type { Lane, PackedFrame } from "@raftkv/protocol";
+import type { PackedFrame } from "@raftkv/protocol";
+import type { Lane } from "@raftkv/protocol/peer";
 import type { GroupId, LogWriter, ServerId } from "raft-ts";
 import type { ReplicaDiffersError } from "../base/errors.js";
 import type { SpaceLevel } from "../base/space-level.js";

@@ -1,4 +1,4 @@
-import type { PeerMessage } from "@raftkv/protocol";
+import type { PeerMessage } from "@raftkv/protocol/peer";
 import { logIndex } from "raft-ts";
 import type { Message } from "raft-ts";
 import type { EntryBodies } from "./writes/entry-bodies.js";

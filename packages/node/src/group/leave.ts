@@ -1,5 +1,5 @@
 import type { ServerId } from "raft-ts";
-import { delay as pause, performance } from "@raftkv/protocol/timers";
+import { delay as pause, performance } from "@raftkv/base/timers";
 import type { Group } from "./group.js";
 
 const POLL_MS = 2;

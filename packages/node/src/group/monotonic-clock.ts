@@ -1,4 +1,4 @@
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 
 /** The monotonic clock for leader leases. It is always positive, and advances while the process is paused (R19). */
 export function monotonicMicros(): number {

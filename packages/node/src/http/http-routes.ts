@@ -2,7 +2,7 @@
 // origin, method and login before it routes by path. The console's pages come first, and the protocols' paths last.
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Registry } from "prom-client";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import { WORDING } from "@raftkv/protocol/internal";
 import type { HolderRow } from "@raftkv/protocol/internal";
 import type { Authority } from "../auth/authority.js";

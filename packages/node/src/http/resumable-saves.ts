@@ -1,7 +1,7 @@
 // Resumable downloads of `/v1/snapshot`. A *save* is one snapshot that is being streamed to a client.
 import { randomBytes } from "node:crypto";
 import type { ServerResponse } from "node:http";
-import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
+import { clearTimeout, setTimeout } from "@raftkv/base/timers";
 import type { TakePiece } from "../group/snapshot/save.js";
 import { Receiver } from "./snapshot-response.js";
 

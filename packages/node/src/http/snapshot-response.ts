@@ -2,7 +2,7 @@ import { once } from "node:events";
 import type { ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { LinkProgress } from "@raftkv/protocol";
-import { clearInterval, setInterval } from "@raftkv/protocol/timers";
+import { clearInterval, setInterval } from "@raftkv/base/timers";
 import type { TakePiece } from "../group/snapshot/save.js";
 
 /** The number of progress checks per idle timeout. */

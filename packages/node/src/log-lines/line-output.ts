@@ -1,4 +1,4 @@
-import { setTimeout, type Timer } from "@raftkv/protocol/timers";
+import { setTimeout, type Timer } from "@raftkv/base/timers";
 
 const RETRY_MS = 50;
 /** The retry delay after an error that is likely to last, such as a full disk or a pipe with no reader. */

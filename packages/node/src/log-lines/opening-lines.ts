@@ -1,4 +1,4 @@
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import type { Logger } from "./logger.js";
 
 const LINE_EVERY_MS = 2_000;

@@ -1,4 +1,4 @@
-import { clearTimeout, setTimeout, type Timer } from "@raftkv/protocol/timers";
+import { clearTimeout, setTimeout, type Timer } from "@raftkv/base/timers";
 import type { Logger } from "./logger.js";
 
 const LINES_MAX = 10;

@@ -1,5 +1,5 @@
 import { fstatSync, writeSync } from "node:fs";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import { KNOBS } from "../settings/knobs/knobs.js";
 import type { KnobValues } from "../settings/knobs/knobs.js";
 import { LineOutput } from "./line-output.js";

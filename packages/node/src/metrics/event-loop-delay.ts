@@ -1,5 +1,5 @@
 import { createHistogram, performance } from "node:perf_hooks";
-import { setImmediate, setTimeout } from "@raftkv/protocol/timers";
+import { setImmediate, setTimeout } from "@raftkv/base/timers";
 import type { Gauge, Registry } from "prom-client";
 import { nextMultiple } from "../pace/periodic.js";
 

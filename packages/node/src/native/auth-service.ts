@@ -1,7 +1,7 @@
 import type { Command } from "@raftkv/fsm";
 import { loginReply } from "@raftkv/protocol";
 import type { AuthChangeRequest, ClientRequest, LoginProof, LoginRequest } from "@raftkv/protocol";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import type { Requester } from "./requester.js";
 import type { ServingGroup } from "../group/serving.js";
 import { expiryOf } from "../service/time-left.js";

@@ -15,7 +15,6 @@ import {
   replyBytes,
 } from "@raftkv/protocol";
 import type {
-  ClientOrigin,
   ClientRequest,
   EncodedEvent,
   LeaderHint,
@@ -23,8 +22,9 @@ import type {
   PackedFrame,
   WireReply,
 } from "@raftkv/protocol";
+import type { ClientOrigin } from "@raftkv/protocol/peer";
 import { WebSocket } from "ws";
-import { clearTimeout, performance, setTimeout, type Timer } from "@raftkv/protocol/timers";
+import { clearTimeout, performance, setTimeout, type Timer } from "@raftkv/base/timers";
 import { WORDING } from "@raftkv/protocol/internal";
 import { clientLabel, processLabel } from "../auth/client-label.js";
 import { loginOfOrigin } from "../auth/login.js";

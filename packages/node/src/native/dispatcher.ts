@@ -2,7 +2,7 @@ import { encodedSize } from "@raftkv/fsm";
 import type { Command, CommandLimits } from "@raftkv/fsm";
 import { Op, isReadOnly } from "@raftkv/protocol";
 import type { AuthChangeRequest, ClientRequest, Limits, NodeIdentity, SessionPlace } from "@raftkv/protocol";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import { AuthService } from "./auth-service.js";
 import type { Authority } from "../auth/authority.js";
 import { isUnauthenticated } from "../auth/before-login.js";

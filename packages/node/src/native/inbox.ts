@@ -1,6 +1,6 @@
 import { ProtocolError, decodeClientFrame } from "@raftkv/protocol";
 import type { ClientRequest, Limits, RefusedRequest, SessionPlace } from "@raftkv/protocol";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import { isBulkWrite } from "./kept-requests.js";
 
 /** A slow request that points into a frame of this size would keep too much memory. */

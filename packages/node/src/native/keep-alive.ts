@@ -1,4 +1,4 @@
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import type { Socket } from "node:net";
 import { LinkProgress } from "@raftkv/protocol";
 import type { WebSocket } from "ws";

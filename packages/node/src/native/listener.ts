@@ -2,16 +2,17 @@ import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 import { WebSocketServer } from "ws";
 import {
+  AS_MEMBER_HEADER,
   CERTIFICATE_REFUSED,
   CLIENT_PATH,
   CLOSE_GOING_AWAY,
-  PEER_PATH,
   RELAY_HEADER,
   encodeMembersNotice,
 } from "@raftkv/protocol";
-import { AS_MEMBER_HEADER } from "@raftkv/protocol/internal";
-import type { ClientOrigin, LeaderHint, MemberAddress } from "@raftkv/protocol";
-import { setImmediate } from "@raftkv/protocol/timers";
+import { PEER_PATH } from "@raftkv/protocol/peer";
+import type { LeaderHint, MemberAddress } from "@raftkv/protocol";
+import type { ClientOrigin } from "@raftkv/protocol/peer";
+import { setImmediate } from "@raftkv/base/timers";
 import type { ClientTraffic } from "../metrics/client-traffic.js";
 import type { ClientAddress, UpgradeHandler } from "../net/client-address.js";
 import { TOO_MANY_CONNECTIONS } from "../net/connection-gate.js";

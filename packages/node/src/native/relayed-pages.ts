@@ -1,7 +1,7 @@
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import type { ClientOrigin } from "@raftkv/protocol";
-import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
+import type { ClientOrigin } from "@raftkv/protocol/peer";
+import { clearTimeout, setTimeout } from "@raftkv/base/timers";
 import type { Authority } from "../auth/authority.js";
 import { NEEDS } from "../auth/needs.js";
 import type { ClientAddress } from "../net/client-address.js";

@@ -1,8 +1,9 @@
 import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
-import type { ClientOrigin, LeaderHint } from "@raftkv/protocol";
+import type { LeaderHint } from "@raftkv/protocol";
+import type { ClientOrigin } from "@raftkv/protocol/peer";
 import { WORDING } from "@raftkv/protocol/internal";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import type { ClientAddress } from "../net/client-address.js";
 import type { MonitoredConnection } from "../net/connection-monitor.js";
 import { refuseUpgrade, refuseWithStatus } from "../net/refuse-upgrade.js";

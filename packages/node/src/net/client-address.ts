@@ -1,8 +1,8 @@
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import { clearTimeout, delay, performance, setTimeout } from "@raftkv/protocol/timers";
+import { clearTimeout, delay, performance, setTimeout } from "@raftkv/base/timers";
 import { Periodic } from "../pace/periodic.js";
-import type { Timer } from "@raftkv/protocol/timers";
+import type { Timer } from "@raftkv/base/timers";
 import type { Logger } from "../log-lines/logger.js";
 import { RepeatedLines } from "../log-lines/repeated-lines.js";
 import type { KeptBytes } from "../pace/kept-bytes.js";

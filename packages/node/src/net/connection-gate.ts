@@ -4,7 +4,7 @@ import type { Duplex } from "node:stream";
 import { Server as TlsServer } from "node:tls";
 import { CERTIFICATE_REFUSED, LinkProgress } from "@raftkv/protocol";
 import { WORDING } from "@raftkv/protocol/internal";
-import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
+import { clearTimeout, performance, setTimeout } from "@raftkv/base/timers";
 import { drainAfterReply } from "./drain-upload.js";
 import type { Scheduler } from "../pace/scheduling/scheduler.js";
 import type { CombinedHandler, ProtocolHost } from "./protocol-handler.js";

@@ -1,4 +1,4 @@
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 
 export interface MonitoredConnection {
   readonly unsentBytes: number;

@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
+import { clearTimeout, setTimeout } from "@raftkv/base/timers";
 
 /**
  * Lets a client finish an upload that was answered early, for at most `withinMs` (C7). Node.js would destroy a

@@ -1,5 +1,5 @@
 import type { Socket } from "node:net";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 
 /** More guests than this evict each other, which bounds their file descriptors. */
 const GUESTS_MAX = 64;

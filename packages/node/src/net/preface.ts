@@ -1,7 +1,7 @@
 import type { Server } from "node:http";
 import type { Socket } from "node:net";
 import { TLSSocket, Server as TlsServer } from "node:tls";
-import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
+import { clearTimeout, setTimeout } from "@raftkv/base/timers";
 
 /** The connection preface that every HTTP/2 client sends first (RFC 9113, 3.4). */
 const PREFACE = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");

@@ -1,5 +1,5 @@
-import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
-import type { Timer } from "@raftkv/protocol/timers";
+import { clearTimeout, performance, setTimeout } from "@raftkv/base/timers";
+import type { Timer } from "@raftkv/base/timers";
 
 export function nextMultiple(nowMs: number, everyMs: number): number {
   return (Math.floor(nowMs / everyMs) + 1) * everyMs;

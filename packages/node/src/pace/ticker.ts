@@ -1,5 +1,5 @@
-import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
-import type { Timer } from "@raftkv/protocol/timers";
+import { clearTimeout, performance, setTimeout } from "@raftkv/base/timers";
+import type { Timer } from "@raftkv/base/timers";
 
 /** A timer that fires up to this late is normal under load. A longer delay counts as a stall. */
 const LATE_MS = 20;

@@ -1,24 +1,23 @@
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { WebSocket, WebSocketServer } from "ws";
+import { ProtocolError, isMemberName, withHead } from "@raftkv/protocol";
 import {
   PEER_HELLO_BYTES_MAX,
   PEER_NAME_HEADER,
   PEER_PATH,
   PEER_VERSION_MAX,
   PEER_VERSION_MIN,
-  ProtocolError,
   RELAYED_HEADER,
   RELAY_PATH,
   decodePeerHello,
   decodeRelayed,
   encodePeerRefusal,
   encodePeerWelcome,
-  isMemberName,
-  withHead,
-} from "@raftkv/protocol";
-import type { ClientOrigin, PackedFrame, PeerHello, PeerIdentity, PeerRefusalCode } from "@raftkv/protocol";
-import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
+} from "@raftkv/protocol/peer";
+import type { PackedFrame } from "@raftkv/protocol";
+import type { ClientOrigin, PeerHello, PeerIdentity, PeerRefusalCode } from "@raftkv/protocol/peer";
+import { clearTimeout, performance, setTimeout } from "@raftkv/base/timers";
 import { Periodic } from "../pace/periodic.js";
 import { ConnectionGate, remoteOf } from "../net/connection-gate.js";
 import type { PeerRefusal } from "./formation/peer-refusals.js";

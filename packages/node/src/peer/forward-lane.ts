@@ -1,5 +1,5 @@
 import type { Socket } from "node:net";
-import { PEER_VERSION_OF_FORWARD } from "@raftkv/protocol";
+import { PEER_VERSION_OF_FORWARD } from "@raftkv/protocol/peer";
 import type { PackedFrame } from "@raftkv/protocol";
 import { parseHostPort } from "../settings/host-port.js";
 import type { ReplyChannel } from "./acceptor.js";

@@ -13,7 +13,7 @@
 // - A *moved member* is admitted from any address while no other run is connected. So is a clone that first calls then.
 //   It stays while it answers. Otherwise the run at the recorded address takes its place, even if that was a copy.
 // - An *older copy* is below its watermark. It stops for good when a member's handshake shows that.
-import type { PeerIdentity } from "@raftkv/protocol";
+import type { PeerIdentity } from "@raftkv/protocol/peer";
 
 /** What this node takes itself for. Only a member takes part in Raft, and serves clients. */
 export type Role = "member" | "copy" | "calledCopy";

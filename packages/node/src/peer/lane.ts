@@ -1,22 +1,20 @@
 import type { LookupAddress } from "node:dns";
 import type { LookupFunction, Socket } from "node:net";
 import { WebSocket } from "ws";
+import { LinkProgress, withHead, isHangUp, tlsFaultOf } from "@raftkv/protocol";
 import {
-  LinkProgress,
   PEER_NAME_HEADER,
   PEER_PATH,
   PEER_VERSION_MAX,
   PEER_VERSION_MIN,
   decodePeerWelcome,
   encodePeerHello,
-  withHead,
-  isHangUp,
-  tlsFaultOf,
-} from "@raftkv/protocol";
-import type { AnyLane, PackedFrame, PeerAcceptance, PeerIdentity } from "@raftkv/protocol";
+} from "@raftkv/protocol/peer";
+import type { PackedFrame } from "@raftkv/protocol";
+import type { AnyLane, PeerAcceptance, PeerIdentity } from "@raftkv/protocol/peer";
 import { lookupBy } from "@raftkv/protocol/internal/names";
 import type { NameBook } from "@raftkv/protocol/internal/names";
-import { clearTimeout, performance, setTimeout, type Timer } from "@raftkv/protocol/timers";
+import { clearTimeout, performance, setTimeout, type Timer } from "@raftkv/base/timers";
 import { Periodic } from "../pace/periodic.js";
 import type { Logger } from "../log-lines/logger.js";
 import { refusalOf, whyNotDialled } from "../net/tls/dial-errors.js";

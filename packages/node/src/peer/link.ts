@@ -1,8 +1,8 @@
 // Holds this node's outgoing connections to one member, one per kind of traffic, or *lane*. The control lane finds the
 // member, at its recorded address or at another, and the other lanes follow it. It reports each handshake to its
 // `LinkAdmission`, which decides whether the peer counts as the member.
-import { LANES } from "@raftkv/protocol";
-import type { AnyLane, Lane, PeerIdentity } from "@raftkv/protocol";
+import { LANES } from "@raftkv/protocol/peer";
+import type { AnyLane, Lane, PeerIdentity } from "@raftkv/protocol/peer";
 import { serverId } from "raft-ts";
 import type { MemberRecord } from "../data-dir/node-record.js";
 import { formatHostPort } from "../settings/host-port.js";

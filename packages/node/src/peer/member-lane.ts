@@ -1,4 +1,5 @@
-import type { PackedFrame, PeerAcceptance, PeerIdentity } from "@raftkv/protocol";
+import type { PackedFrame } from "@raftkv/protocol";
+import type { PeerAcceptance, PeerIdentity } from "@raftkv/protocol/peer";
 import type { Presence } from "./judge.js";
 import { LaneConnection } from "./lane.js";
 import type { LaneOptions } from "./lane.js";

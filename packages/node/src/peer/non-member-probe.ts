@@ -1,4 +1,4 @@
-import { setTimeout } from "@raftkv/protocol/timers";
+import { setTimeout } from "@raftkv/base/timers";
 import { formatHostPort } from "../settings/host-port.js";
 import type { InitialMember } from "../settings/node-options.js";
 import { ASK_LISTED_MS } from "./formation/foreign-members.js";

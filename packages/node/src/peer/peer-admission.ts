@@ -13,8 +13,8 @@
 // A hello can say that this node was removed or has lost data. If its member is out of reach, a copy may have sent it:
 // 1. `onHandshake` keeps the hello, and dials the member's recorded address ("defer"). Raft hears nothing meanwhile.
 // 2. `onDialSettled` drops the hello if another run has answered there. Otherwise it believes the hello after all.
-import { LANES } from "@raftkv/protocol";
-import type { PeerIdentity } from "@raftkv/protocol";
+import { LANES } from "@raftkv/protocol/peer";
+import type { PeerIdentity } from "@raftkv/protocol/peer";
 import { WORDING } from "@raftkv/protocol/internal";
 import { checkPeer } from "./formation/check-peer.js";
 import { hasMissedRemoval } from "./formation/member-lists.js";

@@ -1,12 +1,12 @@
 // Members send small messages as the payloads of WebSocket pings. Only its length tells the kind of one, and every
 // release ignores the lengths that it does not know.
-import { decodeFloorPing } from "@raftkv/protocol";
+import { decodeFloorPing } from "@raftkv/protocol/peer";
 import { SPACE } from "../base/space-level.js";
 import type { SpaceLevel, SpaceReport } from "../base/space-level.js";
 import type { FitnessReport } from "../base/fitness-report.js";
 import type { Watermark } from "./watermarks.js";
 
-export { encodeFloorPing as encodeWatermarkPing } from "@raftkv/protocol";
+export { encodeFloorPing as encodeWatermarkPing } from "@raftkv/protocol/peer";
 
 export const RUN_ID_DIGITS = 24;
 const BYTES = { shortFitness: 2, fitness: 13, watermark: 16, space: 17, echoRequest: 24, echo: 48 };

@@ -1,8 +1,8 @@
 import { connect, isIP } from "node:net";
 import type { Socket } from "node:net";
 import { connect as connectSecurely } from "node:tls";
-import { PEER_NAME_HEADER, RELAYED_HEADER, RELAY_PATH, encodeRelayed } from "@raftkv/protocol";
-import type { ClientOrigin } from "@raftkv/protocol";
+import { PEER_NAME_HEADER, RELAYED_HEADER, RELAY_PATH, encodeRelayed } from "@raftkv/protocol/peer";
+import type { ClientOrigin } from "@raftkv/protocol/peer";
 import type { HostPort } from "../settings/host-port.js";
 import { formatHostPort } from "../settings/host-port.js";
 import type { Dialling } from "./member-lane.js";

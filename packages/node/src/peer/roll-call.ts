@@ -1,9 +1,9 @@
 // Asks the other members about themselves, for a node that does not run. It only shakes hands, which a member does even
 // while it is still opening its data.
-import { PEER_HELLO_BYTES_MAX } from "@raftkv/protocol";
-import type { PeerIdentity } from "@raftkv/protocol";
+import { PEER_HELLO_BYTES_MAX } from "@raftkv/protocol/peer";
+import type { PeerIdentity } from "@raftkv/protocol/peer";
 import { NameBook } from "@raftkv/protocol/internal/names";
-import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
+import { clearTimeout, setTimeout } from "@raftkv/base/timers";
 import { majority } from "raft-ts";
 import { withResolvers } from "../base/with-resolvers.js";
 import { readAddresses } from "../data-dir/addresses-file.js";

@@ -1,4 +1,4 @@
-import type { DataMessage, PeerFrame } from "@raftkv/protocol";
+import type { DataMessage, PeerFrame } from "@raftkv/protocol/peer";
 import type { ServerId } from "raft-ts";
 import type { FitnessReport } from "../base/fitness-report.js";
 import type { Logger } from "../log-lines/logger.js";

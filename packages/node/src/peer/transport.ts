@@ -3,8 +3,9 @@
 // snapshot, and forward (clients' requests). `PeerAcceptor` takes theirs, and `PeerAdmission` decides whose messages count.
 import { serverId } from "raft-ts";
 import type { ServerId } from "raft-ts";
-import { LANES, decodeDataMessage, decodePeerFrame } from "@raftkv/protocol";
-import type { Lane, PackedFrame, PeerHello, PeerIdentity } from "@raftkv/protocol";
+import { LANES, decodeDataMessage, decodePeerFrame } from "@raftkv/protocol/peer";
+import type { PackedFrame } from "@raftkv/protocol";
+import type { Lane, PeerHello, PeerIdentity } from "@raftkv/protocol/peer";
 import type { SpaceReport } from "../base/space-level.js";
 import type { FitnessReport } from "../base/fitness-report.js";
 import type { MemberRecord } from "../data-dir/node-record.js";

@@ -1,4 +1,4 @@
-import type { LogFloor, PeerIdentity } from "@raftkv/protocol";
+import type { LogFloor, PeerIdentity } from "@raftkv/protocol/peer";
 import type { RaftStatus } from "raft-ts";
 import { readWatermarks, saveWatermarks } from "../data-dir/watermarks-file.js";
 

@@ -1,5 +1,5 @@
 // The reasons for which a recovery does not go ahead (R37).
-import type { PeerIdentity } from "@raftkv/protocol";
+import type { PeerIdentity } from "@raftkv/protocol/peer";
 import { majority } from "raft-ts";
 import type { ClusterBackup } from "../backup/replay/catalog.js";
 import type { NodeRecord } from "../data-dir/node-record.js";

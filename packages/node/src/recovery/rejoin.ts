@@ -6,7 +6,7 @@
 // 2. As the server whose data was set aside here. If that is still a member, it has only been down, and gets its data back.
 // 3. As an empty server with --auto, to which the cluster says whether it would replace the member by itself (R30).
 import { LOG_FORMAT } from "@raftkv/fsm";
-import type { PeerIdentity } from "@raftkv/protocol";
+import type { PeerIdentity } from "@raftkv/protocol/peer";
 import { endDrill, hasDrill } from "../data-dir/drill.js";
 import { membersAtStart, newRecord, saveRecord } from "../data-dir/identity.js";
 import type { NodeRecord } from "../data-dir/node-record.js";

@@ -6,7 +6,7 @@ import type { Command, CommandLimits, CommandResult, UsersView } from "@raftkv/f
 import { REPLY_ERROR } from "@raftkv/protocol";
 import type { AuthChange, AuthQuery, AuthView, Limits, Reply, WireRequest } from "@raftkv/protocol";
 import { OP_KINDS } from "@raftkv/protocol/internal";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import type { Authority } from "../auth/authority.js";
 import { authorize } from "../auth/authorize.js";
 import { clientLabel, clientOf } from "../auth/client-label.js";

@@ -1,6 +1,6 @@
 // Works out this node's one current condition, such as "starting", "healing" or "voter", and the reason for it (C30).
 // The table in base/conditions.ts then says which calls the node serves and which health probes pass.
-import { clearTimeout, delay, performance, setTimeout } from "@raftkv/protocol/timers";
+import { clearTimeout, delay, performance, setTimeout } from "@raftkv/base/timers";
 import { CONDITIONS } from "../base/conditions.js";
 import type { Calls, Condition, ConditionName } from "../base/conditions.js";
 import { lagText } from "../base/lag.js";

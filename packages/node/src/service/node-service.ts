@@ -1,6 +1,6 @@
 import type { Limits, MemberInfo } from "@raftkv/protocol";
 import type { ClientLoads } from "@raftkv/protocol/internal";
-import { clearTimeout, performance, setTimeout, type Timer } from "@raftkv/protocol/timers";
+import { clearTimeout, performance, setTimeout, type Timer } from "@raftkv/base/timers";
 import type { SaveWishes, TakePiece } from "../group/snapshot/save.js";
 import { readRefusal, readableData } from "../group/serving.js";
 import type { RequestRefusal } from "../base/refusals.js";

@@ -1,4 +1,4 @@
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 
 /** @internal The protocol's call that a request serves. A request that still waits when its call ends is refused. */
 export interface PendingCall {

@@ -1,6 +1,6 @@
 import { createServer } from "node:net";
 import type { AddressInfo, Server } from "node:net";
-import { keepSocketsGoing } from "@raftkv/protocol/timers";
+import { keepSocketsGoing } from "@raftkv/base/timers";
 
 /**
  * The ports lie below Linux's ephemeral range. Otherwise a client that dials a stopped node could be assigned that

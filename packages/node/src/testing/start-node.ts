@@ -1,4 +1,4 @@
-import { keepSocketsGoing } from "@raftkv/protocol/timers";
+import { keepSocketsGoing } from "@raftkv/base/timers";
 import { startNode as start } from "../start-node.js";
 import type { StartOptions } from "../settings/given-options.js";
 import type { NodeParts, RunningNode } from "../running-node.js";

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import type { Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { delay, keepSocketsGoing, performance } from "@raftkv/protocol/timers";
+import { delay, keepSocketsGoing, performance } from "@raftkv/base/timers";
 import type { NodeStatus } from "../service/status.js";
 import type { NodeParts, RunningNode } from "../running-node.js";
 import { formatHostPort } from "../settings/host-port.js";

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { DEFAULT_LIMITS, Op, decodeClientFrame, encodeRequests } from "@raftkv/protocol";
 import type { ClientRequest, KeyRange } from "@raftkv/protocol";
-import { rangeOfKey } from "@raftkv/fsm";
+import { singleKey } from "@raftkv/base";
 import { authorize, authorizeLeaseKeys, authorizeRead } from "../../dist/auth/authorize.js";
 import { NOT_ROOT, NO_LOGIN } from "../../dist/auth/refusals.js";
 import { KEY, REQUESTS, STREAM } from "./requests.js";
@@ -34,7 +34,7 @@ describe("authorize (A1)", () => {
   it("checks the keys of a range and of a transaction", () => {
     const compare = { range: DATA, target: "version", relation: ">", operand: 0 } as const;
     for (const need of [DATA, { compares: [compare], then: [], else: [] }]) {
-      expect(authorize(need, ANN, annReads(rangeOfKey(KEY)))?.code).to.equal("PERMISSION_DENIED");
+      expect(authorize(need, ANN, annReads(singleKey(KEY)))?.code).to.equal("PERMISSION_DENIED");
       expect(authorize(need, ANN, annReads(DATA))).to.equal(null);
     }
   });
@@ -52,7 +52,7 @@ describe("authorizeRead", () => {
   for (const request of requests)
     it(`needs a login and a permission on all that operation ${request.op} reads`, () => {
       const isOfOneKey = request.op === Op.get || request.op === Op.keyTimeToLive;
-      const ofSingleKeys = authorizeRead(request, ANN, annReads(rangeOfKey(KEY), rangeOfKey(STREAM)));
+      const ofSingleKeys = authorizeRead(request, ANN, annReads(singleKey(KEY), singleKey(STREAM)));
       expect(ofSingleKeys?.code).to.equal(isOfOneKey ? undefined : "PERMISSION_DENIED");
       expect(authorizeRead(request, ANN, annReads())?.code).to.equal("PERMISSION_DENIED");
       expect(authorizeRead(request, ANN, annReads(DATA))).to.equal(null);
@@ -70,7 +70,7 @@ describe("authorizeRead", () => {
 
 describe("authorizeLeaseKeys", () => {
   it("needs a login that may read every key", () => {
-    const rights = annReads(rangeOfKey(KEY)).rightsOf(ANN.proven);
+    const rights = annReads(singleKey(KEY)).rightsOf(ANN.proven);
     expect(authorizeLeaseKeys([], null)).to.equal(NO_LOGIN);
     expect(authorizeLeaseKeys([KEY], rights)).to.equal(null);
     expect(authorizeLeaseKeys([KEY, STREAM], rights)?.code).to.equal("PERMISSION_DENIED");

@@ -1,5 +1,6 @@
 import { until } from "@raftkv/kit";
-import { REPLY_ERROR, authChangeRequest, loginRequest, prefixRange } from "@raftkv/protocol";
+import { REPLY_ERROR, authChangeRequest, loginRequest } from "@raftkv/protocol";
+import { prefixRange } from "@raftkv/base";
 import type { AuthChange, KeyRange, LoginProof, Reply } from "@raftkv/protocol";
 import { RawClient } from "../support/raw-client.js";
 

@@ -1,7 +1,7 @@
 // `DiskSpace` decides when to look at the disk, and reports what it finds. On the disk of these tests, optional data
 // needs 129 MiB free, client writes 65 MiB and entries 25 MiB. Optional data needs 514 inodes, and writes 258.
 import { closeWithTest, stoppedClock } from "@raftkv/kit";
-import { nextTurn } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { expect } from "chai";
 import { COPIES, DiskSpace } from "../../dist/data-dir/disk-space.js";
 import type { FileSystemSpace } from "../../dist/data-dir/disk-space.js";

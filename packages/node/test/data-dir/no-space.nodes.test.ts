@@ -12,9 +12,9 @@ import {
   leaseGrantRequest,
   leaseKeepAliveRequest,
   putRequest,
-  singleKey,
   txnRequest,
 } from "@raftkv/protocol";
+import { singleKey } from "@raftkv/base";
 import type { TxnGet } from "@raftkv/protocol";
 import { RawClient } from "../support/raw-client.js";
 import { SmallDisk } from "../support/small-disk.js";

@@ -1,8 +1,8 @@
 // A linearizable read may skip a committed entry that no member has applied yet. To find that out, the reading member
 // runs a survey: it asks the others how far they have applied the log (R29).
 import { expect } from "chai";
-import { decodeDataMessage, encodeSurveyMessage } from "@raftkv/protocol";
-import type { SurveyMessage } from "@raftkv/protocol";
+import { decodeDataMessage, encodeSurveyMessage } from "@raftkv/protocol/peer";
+import type { SurveyMessage } from "@raftkv/protocol/peer";
 import { groupId, logIndex, serverId, term } from "raft-ts";
 import type { Configuration, ServerId } from "raft-ts";
 import { AppliedSurvey } from "../../dist/group/reads/applied-survey.js";

@@ -6,7 +6,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect } from "chai";
 import type { Command } from "@raftkv/fsm";
 import { until } from "@raftkv/kit";
-import { prefixRange } from "@raftkv/protocol";
+import { prefixRange } from "@raftkv/base";
 import { logIndex, term } from "raft-ts";
 import { LoneMember, NEW_LEADER, OLD_LEADER } from "../support/lone-member.js";
 

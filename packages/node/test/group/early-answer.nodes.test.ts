@@ -4,7 +4,7 @@ import { planCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { freePorts } from "@raftkv/node";
 import type { NodeParts } from "@raftkv/node";
-import { LANES } from "@raftkv/protocol";
+import { LANES } from "@raftkv/protocol/peer";
 import { expect } from "chai";
 import { nodeFileSystem } from "raft-ts";
 import { WaitingNode } from "../support/waiting-node.js";

@@ -4,7 +4,7 @@ import { mock } from "node:test";
 import { LOG_FORMAT } from "@raftkv/fsm";
 import type { Command } from "@raftkv/fsm";
 import { stoppedClock, until } from "@raftkv/kit";
-import { nextTurn } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { StoreCorruptError } from "@raftkv/store";
 import { expect } from "chai";
 import { Raft, logIndex } from "raft-ts";

@@ -1,7 +1,7 @@
 import { until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
-import { prefixRange } from "@raftkv/protocol";
+import { prefixRange } from "@raftkv/base";
 import { expect } from "chai";
 import { findingLine, findingsOf } from "../../dist/service/findings.js";
 import { SLOWLY } from "../support/auto-cluster.js";

@@ -9,7 +9,7 @@ import {
   STREAMS_FORMAT,
 } from "@raftkv/fsm";
 import type { Command, DueKey, Settings } from "@raftkv/fsm";
-import { nextTurn } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { logIndex, term } from "raft-ts";
 import { STOPPING } from "../../dist/base/refusals.js";
 import { SPACE } from "../../dist/base/space-level.js";

@@ -1,6 +1,6 @@
 import { stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
-import { nextTurn } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { leave } from "../../dist/group/leave.js";
 import { configurationWith, progressAt, statusWith } from "../support/core-values.js";
 

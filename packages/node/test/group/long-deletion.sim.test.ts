@@ -1,7 +1,8 @@
 import { until } from "@raftkv/kit";
 import { simulate } from "@raftkv/kit/sim";
 import type { Service } from "@raftkv/node";
-import { Op, getRequest, prefixRange, rangeRequest, streamInfoRequest, txnRequest } from "@raftkv/protocol";
+import { Op, getRequest, rangeRequest, streamInfoRequest, txnRequest } from "@raftkv/protocol";
+import { prefixRange } from "@raftkv/base";
 import { expect } from "chai";
 import { put, versionOf, write } from "../support/service-calls.js";
 import { asProtocol, ask } from "../support/simulated.js";

@@ -1,9 +1,9 @@
 // A linearizable read may bypass committed entries that are not applied yet, if they cannot change its result (R28).
 // Each test starts all the reads in `SUBJECTS`, and checks which of them have to wait.
 import { expect } from "chai";
-import { NO_SESSION, encodeInto, encodedSize, rangeOfKey } from "@raftkv/fsm";
+import { NO_SESSION, encodeInto, encodedSize } from "@raftkv/fsm";
+import { prefixRange, singleKey } from "@raftkv/base";
 import type { Command, Op as TxnOp } from "@raftkv/fsm";
-import { prefixRange } from "@raftkv/protocol";
 import { encodeFrame, groupId, logIndex, term } from "raft-ts";
 import { PendingReads } from "../../dist/group/reads/pending-reads.js";
 import { UnappliedEntries } from "../../dist/group/reads/unapplied-entries.js";
@@ -115,7 +115,7 @@ describe("a linearizable read behind entries that are not applied yet (R28)", ()
 
   it("waits if any of the entries writes its key, in any branch of a transaction", () => {
     expect(waitingBehind(DELETION, put("a"))).to.have.members(["old/", "old/1", "a"]);
-    const deletion = { kind: "delete", range: rangeOfKey(bytes("b")), wantPrevious: false } as const;
+    const deletion = { kind: "delete", range: singleKey(bytes("b")), wantPrevious: false } as const;
     const nested = { kind: "txn", compares: [], then: [], else: [deletion] } as const;
     expect(waitingBehind({ kind: "txn", compares: [], then: [put("a")], else: [nested] })).to.have.members([
       "a",

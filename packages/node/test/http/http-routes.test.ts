@@ -1,7 +1,7 @@
 import { Socket } from "node:net";
 import { standIn, stoppedClock } from "@raftkv/kit";
 import { CALENDAR_FORMAT } from "@raftkv/fsm";
-import { nextTurn } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { expect } from "chai";
 import { ANONYMOUS } from "../../dist/auth/login.js";
 import { NOT_ROOT, NO_LOGIN } from "../../dist/auth/refusals.js";

@@ -1,5 +1,5 @@
 import { failure } from "@raftkv/kit";
-import { nextTurn } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { expect } from "chai";
 import { ResumableSaves } from "../../dist/http/resumable-saves.js";
 import { FakeResponse } from "./fake-response.js";

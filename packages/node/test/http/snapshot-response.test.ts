@@ -1,6 +1,6 @@
 import { Socket } from "node:net";
 import { failure, stoppedClock } from "@raftkv/kit";
-import { nextTurn } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { expect } from "chai";
 import { sendSaved } from "../../dist/http/snapshot-response.js";
 import { FakeResponse } from "./fake-response.js";

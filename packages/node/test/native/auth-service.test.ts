@@ -3,7 +3,7 @@ import { standIn, stoppedClock } from "@raftkv/kit";
 import type { SomeOf } from "@raftkv/kit";
 import { Op } from "@raftkv/protocol";
 import type { ClientRequest, LoginProof } from "@raftkv/protocol";
-import { nextTurn } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { expect } from "chai";
 import type { Authority } from "../../dist/auth/authority.js";
 import type { Group } from "../../dist/group/group.js";

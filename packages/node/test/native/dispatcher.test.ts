@@ -1,7 +1,8 @@
 // `NativeDispatcher` passes each request of the native protocol to the part that serves it, and proposes the writes.
 import { mock } from "node:test";
 import { closeWithTest, stopClock, until } from "@raftkv/kit";
-import { Op, singleKey } from "@raftkv/protocol";
+import { Op } from "@raftkv/protocol";
+import { singleKey } from "@raftkv/base";
 import type { ClientRequest, SessionPlace } from "@raftkv/protocol";
 import { expect } from "chai";
 import { Authority } from "../../dist/auth/authority.js";

@@ -1,6 +1,7 @@
 import { IncomingMessage } from "node:http";
 import { standIn, until } from "@raftkv/kit";
-import { CLIENT_PATH, DEFAULT_LIMITS, PEER_PATH, RELAY_HEADER, encodeHello } from "@raftkv/protocol";
+import { CLIENT_PATH, DEFAULT_LIMITS, RELAY_HEADER, encodeHello } from "@raftkv/protocol";
+import { PEER_PATH } from "@raftkv/protocol/peer";
 import { expect } from "chai";
 import { Scheduler } from "../../dist/pace/scheduling/scheduler.js";
 import type { Socket } from "node:net";

@@ -16,12 +16,11 @@ import {
   leaseListRequest,
   leaseRevokeRequest,
   leaseTimeToLiveRequest,
-  prefixRange,
   putRequest,
   rangeRequest,
-  singleKey,
   txnRequest,
 } from "@raftkv/protocol";
+import { prefixRange, singleKey } from "@raftkv/base";
 import type { RangeReply, RangeRequest, Reply, Txn } from "@raftkv/protocol";
 import { RawClient } from "../support/raw-client.js";
 

@@ -1,15 +1,8 @@
 import { expect } from "chai";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
-import {
-  EVERYTHING,
-  Op,
-  prefixRange,
-  putRequest,
-  sessionOpenRequest,
-  singleKey,
-  txnRequest,
-} from "@raftkv/protocol";
+import { EVERYTHING, Op, putRequest, sessionOpenRequest, txnRequest } from "@raftkv/protocol";
+import { prefixRange, singleKey } from "@raftkv/base";
 import type { Compare, Txn, TxnGet } from "@raftkv/protocol";
 import { RawClient } from "../support/raw-client.js";
 

@@ -3,7 +3,7 @@ import type { IncomingMessage } from "node:http";
 import { failure, until } from "@raftkv/kit";
 import { planCluster, startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
-import { RELAYED_HEADER, RELAY_PATH, decodeRelayed, encodeRelayed } from "@raftkv/protocol";
+import { RELAYED_HEADER, RELAY_PATH, decodeRelayed, encodeRelayed } from "@raftkv/protocol/peer";
 import { expect } from "chai";
 import { WebSocket } from "ws";
 import { CLIENT_MUTUAL_TLS, PEER_TLS, clientTls } from "../support/certificates.js";

@@ -15,9 +15,9 @@ import {
   sessionCloseRequest,
   sessionKeepAliveRequest,
   sessionOpenRequest,
-  singleKey,
   txnRequest,
 } from "@raftkv/protocol";
+import { singleKey } from "@raftkv/base";
 import { RawClient } from "../support/raw-client.js";
 import { askSettled } from "../support/simulated.js";
 

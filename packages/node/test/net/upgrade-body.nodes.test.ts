@@ -3,7 +3,8 @@ import { connect } from "node:net";
 import { PATIENCE_MS, metricOf } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
-import { CLIENT_PATH, PEER_PATH } from "@raftkv/protocol";
+import { CLIENT_PATH } from "@raftkv/protocol";
+import { PEER_PATH } from "@raftkv/protocol/peer";
 import { expect } from "chai";
 
 const HANDSHAKE = [

@@ -13,8 +13,8 @@ import {
   decodePeerWelcome,
   encodePeerHello,
   encodeRelayed,
-} from "@raftkv/protocol";
-import type { PeerHello } from "@raftkv/protocol";
+} from "@raftkv/protocol/peer";
+import type { PeerHello } from "@raftkv/protocol/peer";
 import { expect } from "chai";
 import { WebSocket } from "ws";
 import { refuseWithStatus } from "../../dist/net/refuse-upgrade.js";

@@ -1,6 +1,6 @@
 // `AddressBook` learns from handshakes where members have moved. `elsewhere` returns the addresses to try besides a
 // member's configured one, and `asHeard` the member list with the addresses to pass on to others.
-import type { PeerIdentity, PeerMember } from "@raftkv/protocol";
+import type { PeerIdentity, PeerMember } from "@raftkv/protocol/peer";
 import { expect } from "chai";
 import { AddressBook } from "../../dist/peer/formation/address-book.js";
 

@@ -9,8 +9,8 @@ import {
   encodePeerHello,
   encodePeerRefusal,
   encodePeerWelcome,
-} from "@raftkv/protocol";
-import type { AnyLane, PeerHello, PeerIdentity, PeerRefusalCode } from "@raftkv/protocol";
+} from "@raftkv/protocol/peer";
+import type { AnyLane, PeerHello, PeerIdentity, PeerRefusalCode } from "@raftkv/protocol/peer";
 import { WebSocket, WebSocketServer } from "ws";
 
 export const CLUSTER_ID = "a".repeat(32);

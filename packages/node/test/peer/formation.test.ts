@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { closeWithTest, temporaryDirectory } from "@raftkv/kit";
 import { parseNodeOptions } from "@raftkv/node";
-import type { PeerIdentity, PeerMember } from "@raftkv/protocol";
+import type { PeerIdentity, PeerMember } from "@raftkv/protocol/peer";
 import { serverId } from "raft-ts";
 import type { Configuration, MemberEntry } from "raft-ts";
 import { NOT_THEIRS } from "../../dist/peer/formation/check-peer.js";

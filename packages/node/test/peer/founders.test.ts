@@ -1,7 +1,7 @@
 // Founders are the nodes that form a new cluster. With --auto they do so in numbered rounds: if a founder's server id
 // changes, they give up on the round and start over in the next. `record` builds this node's state, and `peer` the
 // other node's handshake.
-import type { PeerIdentity } from "@raftkv/protocol";
+import type { PeerIdentity } from "@raftkv/protocol/peer";
 import { expect } from "chai";
 import { clusterIdOf } from "../../dist/data-dir/identity.js";
 import type { NodeRecord } from "../../dist/data-dir/node-record.js";

@@ -3,7 +3,7 @@ import { NameBook } from "@raftkv/protocol/internal/names";
 import { expect } from "chai";
 import { EventEmitter, once } from "node:events";
 import type { AddressInfo } from "node:net";
-import { PEER_VERSION_MAX, encodePeerRefusal, encodePeerWelcome } from "@raftkv/protocol";
+import { PEER_VERSION_MAX, encodePeerRefusal, encodePeerWelcome } from "@raftkv/protocol/peer";
 import { WebSocketServer } from "ws";
 import type { WebSocket } from "ws";
 import { LaneConnection } from "../../dist/peer/lane.js";

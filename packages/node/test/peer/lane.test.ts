@@ -2,7 +2,7 @@ import { createServer } from "node:net";
 import type { Server } from "node:net";
 import { until } from "@raftkv/kit";
 import { freePorts } from "@raftkv/node";
-import { PEER_VERSION_MAX, encodePeerWelcome } from "@raftkv/protocol";
+import { PEER_VERSION_MAX, encodePeerWelcome } from "@raftkv/protocol/peer";
 import { NameBook } from "@raftkv/protocol/internal/names";
 import { expect } from "chai";
 import { WebSocketServer } from "ws";

@@ -11,9 +11,9 @@ import {
   encodePeerFrame,
   encodePeerHello,
   peerMessageToWire,
-} from "@raftkv/protocol";
+} from "@raftkv/protocol/peer";
 import { LOG_FORMAT } from "@raftkv/fsm";
-import type { PeerHello, PeerWelcome } from "@raftkv/protocol";
+import type { PeerHello, PeerWelcome } from "@raftkv/protocol/peer";
 import { encodeFrame, groupId, logIndex, serverId, term } from "raft-ts";
 import { WebSocket } from "ws";
 import type { NodeStatus } from "@raftkv/node";

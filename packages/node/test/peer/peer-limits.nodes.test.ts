@@ -7,16 +7,18 @@ import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import {
   CLIENT_PATH,
+  PROTOCOL_VERSION_MAX,
+  PROTOCOL_VERSION_MIN,
+  encodeHello,
+  withHead,
+} from "@raftkv/protocol";
+import {
   PEER_HELLO_BYTES_MAX,
   PEER_PATH,
   PEER_VERSION_MAX,
   PEER_VERSION_MIN,
-  PROTOCOL_VERSION_MAX,
-  PROTOCOL_VERSION_MIN,
-  encodeHello,
   encodePeerHello,
-  withHead,
-} from "@raftkv/protocol";
+} from "@raftkv/protocol/peer";
 import { ask } from "../support/http.js";
 
 /** Returns the header of a client's WebSocket frame with this many bytes of payload (RFC 6455, 5.2). */

@@ -7,8 +7,8 @@ import {
   encodeFloorPing,
   encodePeerFrame,
   encodeVitalsMessage,
-} from "@raftkv/protocol";
-import type { AnyLane, PeerIdentity } from "@raftkv/protocol";
+} from "@raftkv/protocol/peer";
+import type { AnyLane, PeerIdentity } from "@raftkv/protocol/peer";
 import { expect } from "chai";
 import { serverId } from "raft-ts";
 import { SPACE } from "../../dist/base/space-level.js";

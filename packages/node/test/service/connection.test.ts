@@ -2,7 +2,7 @@ import type { CommandResult } from "@raftkv/fsm";
 import { standIn } from "@raftkv/kit";
 import { expect } from "chai";
 import { Scheduler } from "../../dist/pace/scheduling/scheduler.js";
-import { nextTurn } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { Op, REPLY_ERROR } from "@raftkv/protocol";
 import { ClientState, Connection } from "../../dist/service/connection.js";
 import type { RequestCall, WriteCall } from "../../dist/service/forward/call.js";

@@ -1,7 +1,7 @@
 // Complete values of the Raft core's types, for the parts that only read them.
 import { NO_SESSION, encodeInto, encodedSize } from "@raftkv/fsm";
 import type { Command } from "@raftkv/fsm";
-import type { PeerAppendRequest } from "@raftkv/protocol";
+import type { PeerAppendRequest } from "@raftkv/protocol/peer";
 import { DEFAULT_RAFT_LIMITS, Raft, encodeFrame, groupId, logIndex, serverId, term } from "raft-ts";
 import type {
   Configuration,

@@ -1,9 +1,10 @@
 // A real `Forwarder` in a fake follower of n1. Nothing reaches a leader: the test answers each call itself.
 import { LOG_FORMAT } from "@raftkv/fsm";
 import type { CommandResult } from "@raftkv/fsm";
-import { REPLY_ERROR, decodeForwardCalls, memberListReply } from "@raftkv/protocol";
+import { REPLY_ERROR, memberListReply } from "@raftkv/protocol";
+import { decodeForwardCalls } from "@raftkv/protocol/peer";
 import type { PackedFrame, Reply, WireRequest } from "@raftkv/protocol";
-import { nextTurn } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { logIndex } from "raft-ts";
 import type { RequestRefusal } from "../../dist/base/refusals.js";
 import type { LogProposal } from "../../dist/group/writes/log-proposal.js";

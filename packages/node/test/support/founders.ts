@@ -1,4 +1,4 @@
-import type { PeerIdentity } from "@raftkv/protocol";
+import type { PeerIdentity } from "@raftkv/protocol/peer";
 import type { MemberRecord, NodeRecord } from "../../dist/data-dir/node-record.js";
 
 export const member = (name: string, more: Partial<MemberRecord> = {}): MemberRecord => ({

@@ -1,7 +1,7 @@
 // These functions build real values for the tests of one class, so that a test names only the fields that matter.
 import { IncomingMessage, ServerResponse } from "node:http";
 import { Socket } from "node:net";
-import type { PeerIdentity } from "@raftkv/protocol";
+import type { PeerIdentity } from "@raftkv/protocol/peer";
 import { pino } from "pino";
 import type { Logger } from "../../dist/log-lines/logger.js";
 import type { NodeOptions } from "../../dist/settings/node-options.js";

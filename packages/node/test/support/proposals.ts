@@ -1,4 +1,5 @@
-import { NO_SESSION, encodedSize, rangeOfKey } from "@raftkv/fsm";
+import { NO_SESSION, encodedSize } from "@raftkv/fsm";
+import { singleKey } from "@raftkv/base";
 import { logIndex, term } from "raft-ts";
 import { entryBytes } from "../../dist/group/writes/entry-bodies.js";
 import type { LogProposal } from "../../dist/group/writes/log-proposal.js";
@@ -32,7 +33,7 @@ export function proposalOf(
 ): ClientProposal {
   return new ClientProposal({
     bytes: more.bytes ?? 40,
-    command: { kind: "delete", range: rangeOfKey(new Uint8Array()), wantPrevious: false },
+    command: { kind: "delete", range: singleKey(new Uint8Array()), wantPrevious: false },
     envelope: NO_SESSION,
     requestId,
     origin,

@@ -1,6 +1,6 @@
 import { DEFAULT_LIMITS } from "@raftkv/protocol";
 import type { WireReply } from "@raftkv/protocol";
-import { nextTurn } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { Timings } from "../../dist/base/timings.js";
 import type { ServingGroup } from "../../dist/group/serving.js";
 import type { ReadOperation, Reads, ReadsOptions } from "../../dist/native/reads/reads.js";

@@ -2,7 +2,7 @@
 //   GET /toy/KEY     PUT /toy/KEY     GET /toy/KEY?watch, which sends one line for each change
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Login, Protocol, RequestRefusal, Service, ServiceConnection } from "@raftkv/node";
-import { singleKey } from "@raftkv/protocol";
+import { singleKey } from "@raftkv/base";
 
 const PATH = "/toy/";
 const STATUS: Record<string, number> = { UNAUTHENTICATED: 401, LOGIN_FAILED: 401, PERMISSION_DENIED: 403 };

@@ -1,6 +1,6 @@
 import { LOG_FORMAT } from "@raftkv/fsm";
-import { PEER_VERSION_MAX, encodePeerWelcome } from "@raftkv/protocol";
-import type { PeerIdentity } from "@raftkv/protocol";
+import { PEER_VERSION_MAX, encodePeerWelcome } from "@raftkv/protocol/peer";
+import type { PeerIdentity } from "@raftkv/protocol/peer";
 import { WebSocketServer } from "ws";
 
 /** A fake node that waits to be added to a cluster. It answers peer handshakes, and does nothing else. */

@@ -1,7 +1,7 @@
 import type { LookupAddress } from "node:dns";
 import { isIP } from "node:net";
 import type { LookupFunction } from "node:net";
-import { clearTimeout, performance, setTimeout } from "../timers.js";
+import { clearTimeout, performance, setTimeout } from "@raftkv/base/timers";
 import { systemLookup } from "./system-lookup.js";
 
 /** A lookup gets this long before the last known addresses are used instead. */

@@ -10,7 +10,7 @@ import type { LookupAddress } from "node:dns";
 import { setMaxListeners } from "node:events";
 import { isIP } from "node:net";
 import type { Socket } from "node:net";
-import { clearTimeout, performance, setTimeout } from "../timers.js";
+import { clearTimeout, performance, setTimeout } from "@raftkv/base/timers";
 
 /** A lookup that takes longer than this has probably met a name server that does not answer. */
 const STUCK_MS = 200;

@@ -1,3 +1,4 @@
+// The messages between nodes have an entry point of their own, so that a client needs neither them nor Raft's types.
 export { decodeFloorPing, encodeFloorPing, type LogFloor } from "./floor.js";
 export {
   decodeForwardAnswers,
@@ -32,6 +33,7 @@ export {
 export {
   decodePeerFrame,
   encodePeerFrame,
+  encodePeerFrameUncopied,
   peerMessageToWire,
   type PeerAppendRequest,
   type PeerFrame,
@@ -40,7 +42,6 @@ export {
 } from "./messages.js";
 export {
   RELAYED_HEADER,
-  RELAY_HEADER,
   RELAY_PATH,
   decodeRelayed,
   encodeRelayed,

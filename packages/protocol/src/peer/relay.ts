@@ -3,10 +3,6 @@ import { unpackArray } from "../wire/frame-reader.js";
 import { pack } from "../wire/frame-writer.js";
 import { count, text } from "../wire/values.js";
 
-/** A client sends this upgrade header to have its connection relayed to the leader. Older nodes ignore it. */
-export const RELAY_HEADER = "x-raftkv-relay";
-/** An embedded node's own client sends this upgrade header, so that its member's certificate counts as root (A13). */
-export const AS_MEMBER_HEADER = "x-raftkv-as-member";
 /** Path of a relayed client's WebSocket upgrade on the leader's peer address. Older nodes answer it with 421. */
 export const RELAY_PATH = "/v1/relay";
 /** The upgrade header in which the relaying member describes itself and the client. */

@@ -1,4 +1,5 @@
 // The records of one append are stored as one value, called a chunk. docs/internals/command-format.md has the layout.
+import { varintBytes, writeVarint } from "@raftkv/base";
 import { ProtocolError } from "../errors.js";
 import type { KeyRange } from "../model.js";
 
@@ -154,22 +155,8 @@ function littleEndian(bytes: Uint8Array, from: number, size: number): number {
   return value;
 }
 
-function varintBytes(value: number): number {
-  let bytes = 1;
-  for (let rest = value; rest >= 0x80; rest >>>= 7) bytes += 1;
-  return bytes;
-}
-
 function blobBytes({ length }: Uint8Array): number {
   return varintBytes(length) + length;
-}
-
-function writeVarint(target: Uint8Array, from: number, value: number): number {
-  let at = from;
-  let rest = value;
-  for (; rest >= 0x80; rest >>>= 7) target[at++] = (rest & 0x7f) | 0x80;
-  target[at] = rest;
-  return at + 1;
 }
 
 function writeBlob(target: Uint8Array, from: number, blob: Uint8Array): number {

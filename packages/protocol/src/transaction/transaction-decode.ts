@@ -1,6 +1,6 @@
 // Decodes transactions, and the parts that they share with plain requests. Each `want…` function validates a value and
 // returns it, or throws a `RequestFault`.
-import { singleKey } from "../key-range.js";
+import { singleKey } from "@raftkv/base";
 import type { Compare, KeyRange, RangeSelection, Txn, TxnIncrement, TxnOp, TxnPut } from "../model.js";
 import { TTL_MS_MAX, TXN_DEPTH_MAX } from "../limits.js";
 import type { Limits } from "../limits.js";

@@ -1,3 +1,4 @@
+import { queueMicrotask } from "@raftkv/base/timers";
 import type { GroupId, HardState, LogBase, LogIndex } from "../core/types.js";
 import { BatchEncoder, batchBytes, recordBytes } from "./batch-encoder.js";
 import type { BatchPart } from "./batch-encoder.js";
@@ -9,7 +10,6 @@ import { SEGMENT_HEADER_BYTES, endMark } from "./segment.js";
 import type { OpenSegment } from "./segment.js";
 import { SegmentPreparer } from "./segment-preparer.js";
 import { CONTROL_RECORDS, WrittenGroup } from "./written-group.js";
-import { queueMicrotask } from "../timers.js";
 
 /** One append: its encoded entries, hard state and base, and their effect on the group's state. */
 export interface Append extends BatchPart {

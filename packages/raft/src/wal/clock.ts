@@ -1,4 +1,4 @@
-import { clearTimeout, performance, setTimeout } from "../timers.js";
+import { clearTimeout, performance, setTimeout } from "@raftkv/base/timers";
 
 /** A monotonic clock for timing syncs and detecting an idle log (W3). The simulator substitutes its own. */
 export interface LogClock {

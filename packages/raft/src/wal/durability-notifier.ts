@@ -1,4 +1,4 @@
-import { queueMicrotask } from "../timers.js";
+import { queueMicrotask } from "@raftkv/base/timers";
 import { partitionPoint } from "../core/search.js";
 
 /** Called with null once the position is durable, or with an error if it never will be. */

@@ -3,7 +3,7 @@ import type { BigIntStats } from "node:fs";
 import { stat } from "node:fs/promises";
 import { resolve } from "node:path";
 import { promisify } from "node:util";
-import { setTimeout } from "../timers.js";
+import { setTimeout } from "@raftkv/base/timers";
 
 /** The time for which a path may be missing, as when a directory is renamed and a link is then put in its place. */
 const MISSING_MS = 250;

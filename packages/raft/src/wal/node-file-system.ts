@@ -12,6 +12,7 @@ import {
 import { link, mkdir, readdir, unlink } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import { promisify } from "node:util";
+import { queueMicrotask } from "@raftkv/base/timers";
 import { lockDirectory } from "./directory-lock.js";
 import { tryLock } from "./file-lock.js";
 import { placeOf, type FilePlace } from "./file-place.js";
@@ -19,7 +20,6 @@ import { kernelNamesOf, type KernelNames } from "./kernel-names.js";
 import { bytesOf } from "./file-system.js";
 import type { Completion, DirectoryLock, FileAccess, FileSystem, LogFile } from "./file-system.js";
 import { syncDirectory } from "./sync-directory.js";
-import { queueMicrotask } from "../timers.js";
 
 const openFile = promisify(openFd);
 const closeFile = promisify(close);

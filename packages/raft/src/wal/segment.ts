@@ -1,11 +1,11 @@
 import { randomBytes } from "node:crypto";
 import { crc32 } from "node:zlib";
+import { setTimeout } from "@raftkv/base/timers";
 import { WalCorruptError, WalFormatError } from "./errors.js";
 import { writeAll } from "./file-system.js";
 import type { FileSystem, LogFile } from "./file-system.js";
 import { hex, readInteger, writeInteger } from "./integers.js";
 import { BATCH_HEADER_BYTES } from "./record.js";
-import { setTimeout } from "../timers.js";
 
 /**
  * A segment is one file of the log: a one-sector header, then batches, then zeros. In a recycled segment, the batches

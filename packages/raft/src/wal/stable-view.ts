@@ -1,7 +1,7 @@
+import { setTimeout } from "@raftkv/base/timers";
 import type { FileSystem, LogFile } from "./file-system.js";
 import { FileWindow, SegmentCursor } from "./segment-cursor.js";
 import { readSegmentHeader, SEGMENT_HEADER_BYTES, segmentName, segmentNumber } from "./segment.js";
-import { setTimeout } from "../timers.js";
 
 /** An incomplete tail is reread at most this many times, at the interval below, before it is accepted as final. */
 const TAIL_READS_MAX = 20;

@@ -1,3 +1,4 @@
+import { clearTimeout, queueMicrotask, setTimeout, type Timer } from "@raftkv/base/timers";
 import { invariant } from "../core/invariant.js";
 import { logIndex } from "../core/types.js";
 import type { GroupId, IndexRange, LogBase, LogIndex } from "../core/types.js";
@@ -28,7 +29,6 @@ import { groupStats } from "./stats.js";
 import type { WalStats } from "./stats.js";
 import { TermRuns } from "./term-runs.js";
 import type { LogBatch, RecoveredGroup } from "./types.js";
-import { clearTimeout, queueMicrotask, setTimeout, type Timer } from "../timers.js";
 
 /** An idle log notices within this time that its file is gone (W16). */
 const VERIFY_PLACE_MS = 2_000;

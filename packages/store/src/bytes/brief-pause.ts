@@ -1,4 +1,4 @@
-import { setTimeout } from "raft-ts/timers";
+import { setTimeout } from "@raftkv/base/timers";
 
 const REST_MS = 1;
 

@@ -1,4 +1,4 @@
-import { nextTurn } from "raft-ts/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { Fingerprints, fingerprint, partOf } from "./fingerprints.js";
 import type { SpillFile, Spilled } from "./spill-file.js";
 

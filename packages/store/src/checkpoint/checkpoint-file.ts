@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
-import { nextTurn } from "raft-ts/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { StoreCorruptError, StoreError } from "../bytes/errors.js";
 import type { RevisionSpan } from "../check/empty-revisions.js";
 import { nodeFileSystem } from "../disk/file-system.js";

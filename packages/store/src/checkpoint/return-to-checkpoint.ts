@@ -1,4 +1,4 @@
-import { nextTurn } from "raft-ts/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { eachChange } from "../disk/change-packs.js";
 import type { Checkpoint } from "./checkpoint-file.js";
 import type { Database, DatabaseBatch, DatabaseIterator } from "../disk/database.js";

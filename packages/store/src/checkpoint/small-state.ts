@@ -1,4 +1,4 @@
-import { nextTurn } from "raft-ts/timers";
+import { nextTurn } from "@raftkv/base/timers";
 
 /** Named, opaque pieces of state that are small enough to be written in full with every checkpoint. */
 export type SmallState = ReadonlyMap<string, Uint8Array>;

@@ -1,4 +1,4 @@
-import { clearTimeout, performance, setTimeout, type Timer } from "raft-ts/timers";
+import { clearTimeout, performance, setTimeout, type Timer } from "@raftkv/base/timers";
 import type { Database } from "../disk/database.js";
 import type { Position } from "../record/position.js";
 import { changesIn } from "../record/record-keys.js";

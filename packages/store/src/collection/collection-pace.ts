@@ -1,4 +1,4 @@
-import { nextTurn, performance } from "raft-ts/timers";
+import { nextTurn, performance } from "@raftkv/base/timers";
 import type { Position } from "../record/position.js";
 import { briefPause } from "../bytes/brief-pause.js";
 

@@ -1,4 +1,4 @@
-import { performance } from "raft-ts/timers";
+import { performance } from "@raftkv/base/timers";
 import type { Checkpoint } from "../checkpoint/checkpoint-file.js";
 import { CollectionDue } from "./collection-due.js";
 import { CollectionPace } from "./collection-pace.js";

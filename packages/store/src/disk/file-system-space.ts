@@ -2,7 +2,7 @@ import { execFile } from "node:child_process";
 import type { StatsFs } from "node:fs";
 import { stat, statfs } from "node:fs/promises";
 import { promisify } from "node:util";
-import { performance } from "raft-ts/timers";
+import { performance } from "@raftkv/base/timers";
 
 /** The size and free space of a file system. `bsize` is always the unit of the block counts. */
 export interface FileSystemSpace {

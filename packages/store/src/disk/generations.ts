@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { nextTurn } from "raft-ts/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { StoreCorruptError } from "../bytes/errors.js";
 import { checkpointPath, incomingPath, readCheckpointOrDamage } from "../checkpoint/checkpoint-file.js";
 import type { Database, DatabaseOptions } from "./database.js";

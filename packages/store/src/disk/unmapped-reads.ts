@@ -1,4 +1,4 @@
-import { performance } from "raft-ts/timers";
+import { performance } from "@raftkv/base/timers";
 import { unsealed } from "../check/checked-level.js";
 import { isUnreadable } from "./level-failure.js";
 import { ALL_CHANGES } from "../record/record-keys.js";

@@ -1,4 +1,4 @@
-import { clearTimeout, setTimeout, type Timer } from "raft-ts/timers";
+import { clearTimeout, setTimeout, type Timer } from "@raftkv/base/timers";
 import { barrierKey } from "./change-packs.js";
 import type { ChangeRef } from "../record/change-ref.js";
 import { ChangeRun } from "./change-run.js";

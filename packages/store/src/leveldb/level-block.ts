@@ -1,4 +1,4 @@
-import { VarintReader } from "../bytes/varint.js";
+import { VarintReader } from "@raftkv/base";
 import { KEY_SUFFIX_BYTES, sequenceAt } from "./level-manifest.js";
 import { copyBytes, withCapacity } from "../tables/entries.js";
 import { compareKeys } from "../tables/key-order.js";

@@ -1,7 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { VarintReader } from "@raftkv/base";
 import { StoreCorruptError } from "../bytes/errors.js";
-import { VarintReader } from "../bytes/varint.js";
 import { readCheckpoint } from "../checkpoint/checkpoint-file.js";
 import { nodeFileSystem } from "../disk/file-system.js";
 import { databasePath } from "../disk/generations.js";

@@ -1,5 +1,5 @@
 // How the blocks of a LevelDB table are found (doc/table_format.md).
-import { VarintReader } from "../bytes/varint.js";
+import { VarintReader } from "@raftkv/base";
 
 export const FOOTER_BYTES = 48;
 const MAGIC = 0xdb4775248b80fb57n;

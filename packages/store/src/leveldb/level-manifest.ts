@@ -1,7 +1,7 @@
 import { addonFor } from "raft-ts/internal/crc";
 import { readUint32 } from "raft-ts/internal/uint32";
+import { VarintReader } from "@raftkv/base";
 import { StoreCorruptError } from "../bytes/errors.js";
-import { VarintReader } from "../bytes/varint.js";
 
 /**
  * The manifest consists of blocks, and a record is split into fragments so that none crosses a block's end. A

@@ -1,4 +1,4 @@
-import { VarintReader } from "../bytes/varint.js";
+import { VarintReader } from "@raftkv/base";
 import { FOOTER_BYTES, TRAILER_BYTES, UNCOMPRESSED, parseFooter, readHandle } from "./level-footer.js";
 import type { BlockHandle } from "./level-footer.js";
 import { nodeFileSystem } from "../disk/file-system.js";

@@ -3,7 +3,7 @@
 import { partitionPoint } from "raft-ts/internal/search";
 import { closeSync, openSync, readSync } from "node:fs";
 import { join } from "node:path";
-import { nextTurn } from "raft-ts/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { LevelManifest, manifestName } from "./level-manifest.js";
 import type { LevelTable } from "./level-manifest.js";
 import { compareKeys } from "../tables/key-order.js";

@@ -2,7 +2,7 @@
 // an element's tag byte say whether it has literal bytes, or copies earlier output from a given distance back.
 // The store needs a decoder of its own, because `TableReads` reads LevelDB's files without LevelDB.
 
-import { VarintReader } from "../bytes/varint.js";
+import { VarintReader } from "@raftkv/base";
 
 const LITERAL = 0;
 const SHORT_COPY = 1;

@@ -1,6 +1,6 @@
 import { join } from "node:path";
+import { VarintReader } from "@raftkv/base";
 import { Scratch } from "../bytes/scratch.js";
-import { VarintReader } from "../bytes/varint.js";
 import { FOOTER_BYTES, UNCOMPRESSED, parseFooter } from "./level-footer.js";
 import { levelTableName } from "./level-manifest.js";
 import type { LevelTable } from "./level-manifest.js";

@@ -1,4 +1,4 @@
-import { NO_BYTES } from "../bytes/bytes.js";
+import { NO_BYTES } from "@raftkv/base";
 import type { KeyValue } from "../record/key-value.js";
 import { copyBytes } from "../tables/entries.js";
 import type { ScannedKey } from "./scanned-key.js";

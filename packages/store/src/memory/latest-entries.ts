@@ -1,3 +1,4 @@
+import { VARINT_BYTES_MAX, writeVarint } from "@raftkv/base";
 import { ChangeRef } from "../record/change-ref.js";
 import type { ChangeMemory } from "./change-memory.js";
 import { LATEST } from "../record/record-keys.js";
@@ -5,7 +6,6 @@ import { markValueElsewhere, writeOmitted } from "../record/record.js";
 import { endBeforeStamp, markUnstamped } from "../record/stamp.js";
 import type { SlotCursor } from "./slot-cursor.js";
 import type { SortedSlots } from "./sorted-slots.js";
-import { VARINT_BYTES_MAX, writeVarint } from "../bytes/varint.js";
 import { EntryOffsets, LENGTHS_BYTES_MAX, copyBytes, withCapacity } from "../tables/entries.js";
 import type { EntrySource } from "../tables/entries.js";
 import type { Memtable } from "./memtable.js";

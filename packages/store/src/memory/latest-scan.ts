@@ -1,8 +1,8 @@
-import { performance } from "raft-ts/timers";
+import { performance } from "@raftkv/base/timers";
+import type { KeyRange } from "@raftkv/base";
 import type { ChangeRef } from "../record/change-ref.js";
 import type { Database, LatestRecords } from "../disk/database.js";
 import type { History } from "../read/history.js";
-import type { KeyRange } from "../bytes/key-range.js";
 import { LATEST_PREFIX_BYTES, latestIn } from "../record/record-keys.js";
 import { isTimeLeft, scanTurn } from "../read/scan-turns.js";
 import { compareKeys } from "../tables/key-order.js";

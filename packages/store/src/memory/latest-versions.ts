@@ -1,4 +1,4 @@
-import { nextTurn, performance } from "raft-ts/timers";
+import { nextTurn, performance } from "@raftkv/base/timers";
 import { undoneVersion } from "../bytes/errors.js";
 import { Scratch } from "../bytes/scratch.js";
 import type { PlacedPut } from "./change-memory.js";

@@ -1,9 +1,9 @@
-import { asBuffer } from "../bytes/bytes.js";
+import { asBuffer } from "@raftkv/base";
+import type { KeyRange } from "@raftkv/base";
 import { ImmutableMemtableView, merged } from "./immutable-memtable-view.js";
 import { CHANGE_OVERHEAD_BYTES, ChangeMemory } from "./change-memory.js";
 import type { PlacedPut } from "./change-memory.js";
 import { invariant } from "../bytes/errors.js";
-import type { KeyRange } from "../bytes/key-range.js";
 import type { NextVersion, Predecessor } from "../record/predecessor.js";
 import { SortedSlots } from "./sorted-slots.js";
 import { MemtableScan } from "./memtable-scan.js";

@@ -1,4 +1,4 @@
-import { NO_BYTES } from "../bytes/bytes.js";
+import { NO_BYTES } from "@raftkv/base";
 import { RecordHeader, damaged, decodeRecord } from "../record/record.js";
 import type { Version } from "../record/version.js";
 

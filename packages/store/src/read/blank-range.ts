@@ -1,4 +1,4 @@
-import type { KeyRange } from "../bytes/key-range.js";
+import type { KeyRange } from "@raftkv/base";
 import type { ScanSource } from "../memory/latest-scan.js";
 import { latestIn } from "../record/record-keys.js";
 import { isTimeLeft, scanTurn } from "./scan-turns.js";

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import type { Hash } from "node:crypto";
-import { nextTurn, performance } from "raft-ts/timers";
+import { nextTurn, performance } from "@raftkv/base/timers";
 import { LatestScan } from "../memory/latest-scan.js";
 import type { Position } from "../record/position.js";
 import { attachedKey } from "../record/record-keys.js";

@@ -1,9 +1,8 @@
-import { NO_BYTES } from "../bytes/bytes.js";
+import { NO_BYTES, writeVarint } from "@raftkv/base";
 import { findChange } from "./history.js";
 import type { ValueRef } from "../memory/key-value-list.js";
 import { RecordHeader, markValueInline } from "../record/record.js";
 import { LATEST_PREFIX_BYTES } from "../record/record-keys.js";
-import { writeVarint } from "../bytes/varint.js";
 import type { ScanSource } from "../memory/latest-scan.js";
 import type { LatestVersions } from "../memory/latest-versions.js";
 import { EntryOffsets, LENGTHS_BYTES_MAX, copyBytes, withCapacity } from "../tables/entries.js";

@@ -1,5 +1,5 @@
-import { nextTurn } from "raft-ts/timers";
-import type { KeyRange } from "../bytes/key-range.js";
+import { nextTurn } from "@raftkv/base/timers";
+import type { KeyRange } from "@raftkv/base";
 import { LatestScan } from "../memory/latest-scan.js";
 import type { ScanSource } from "../memory/latest-scan.js";
 import type { LatestVersions } from "../memory/latest-versions.js";

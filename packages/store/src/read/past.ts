@@ -1,6 +1,6 @@
-import { asBuffer } from "../bytes/bytes.js";
+import { asBuffer } from "@raftkv/base";
+import type { KeyRange } from "@raftkv/base";
 import { CompactedError, FutureRevisionError } from "../bytes/errors.js";
-import type { KeyRange } from "../bytes/key-range.js";
 import { LatestScan } from "../memory/latest-scan.js";
 import { stepBack } from "../record/ancestry.js";
 import { decodeRecord } from "../record/record.js";

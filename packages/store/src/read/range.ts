@@ -1,4 +1,4 @@
-import type { KeyRange } from "../bytes/key-range.js";
+import type { KeyRange } from "@raftkv/base";
 import type { KeyValue } from "../record/key-value.js";
 import { KeyValueList } from "../memory/key-value-list.js";
 import type { KeyMetadata, MutableValueRef, ValueRef } from "../memory/key-value-list.js";

@@ -1,4 +1,4 @@
-import { asBuffer } from "../bytes/bytes.js";
+import { asBuffer } from "@raftkv/base";
 import type { History } from "./history.js";
 import type { KeyValue } from "../record/key-value.js";
 import type { LatestVersions } from "../memory/latest-versions.js";

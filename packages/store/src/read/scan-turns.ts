@@ -1,4 +1,4 @@
-import { nextTick, performance, queueMicrotask, setImmediate } from "raft-ts/timers";
+import { nextTick, performance, queueMicrotask, setImmediate } from "@raftkv/base/timers";
 
 /** The time that all scans together may use per event-loop turn. This limits how long a heartbeat is delayed (C5). */
 const TURN_MS = 2;

@@ -1,5 +1,5 @@
 import { readUint32, writeUint32 } from "raft-ts/internal/uint32";
-import { NO_BYTES } from "../bytes/bytes.js";
+import { NO_BYTES } from "@raftkv/base";
 import { CHANGE_PREFIX_BYTES, revisionOfChange } from "./record-keys.js";
 
 /**

@@ -1,6 +1,6 @@
+import { VARINT_BYTES_MAX, VarintReader, writeVarint } from "@raftkv/base";
 import { invariant } from "../bytes/errors.js";
 import { BASES_SHIFT, DELETED, FIXED_BYTES, LEASED, basesIn } from "./record.js";
-import { VARINT_BYTES_MAX, VarintReader, writeVarint } from "../bytes/varint.js";
 import { STAMP_BYTES_MAX, addStamp } from "./stamp.js";
 import type { Stamp } from "./stamp.js";
 import type { CheckpointMarks } from "./version.js";

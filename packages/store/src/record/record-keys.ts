@@ -1,4 +1,4 @@
-import type { KeyRange } from "../bytes/key-range.js";
+import type { KeyRange } from "@raftkv/base";
 
 /**
  * The key layout of LevelDB and the sorted tables (see docs/internals/storage-format.md). The user key always comes

@@ -8,8 +8,8 @@
 //   the height of this version's tree, and the roots are a (rank, revision) pair for each older tree.
 // - `bases` are the revisions that the key had at recent checkpoints, which a rollback restores.
 // - The optional stamp says when the change was made, and by which user and client.
+import { VARINT_BYTES_MAX, VarintReader, writeVarint } from "@raftkv/base";
 import { StoreCorruptError, shownKey } from "../bytes/errors.js";
-import { VARINT_BYTES_MAX, VarintReader, writeVarint } from "../bytes/varint.js";
 import { STAMPED, STAMP_NUMBERS, markUnstamped } from "./stamp.js";
 import { NONE } from "./version.js";
 import type { Version } from "./version.js";

@@ -1,4 +1,4 @@
-import { VARINT_BYTES_MAX, VarintReader, writeVarint } from "../bytes/varint.js";
+import { VARINT_BYTES_MAX, VarintReader, writeVarint } from "@raftkv/base";
 
 /** Says when a change was made, and by whom. The state machine gives the numbers their meaning. */
 export interface Stamp {

@@ -1,6 +1,6 @@
 // A snapshot has three sources. LevelDB has the lease index (`ATTACHED`) and the history (`CHANGE`). The sorted tables
 // and the memtables have each key's latest version (`LATEST`).
-import { nextTurn } from "raft-ts/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import type { Database, DatabaseIterator, LatestRecords } from "../disk/database.js";
 import type { EmptyRevisions } from "../check/empty-revisions.js";
 import { RecordsAudit } from "../check/records-audit.js";

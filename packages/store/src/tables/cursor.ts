@@ -1,4 +1,4 @@
-import { NO_BYTES } from "../bytes/bytes.js";
+import { NO_BYTES } from "@raftkv/base";
 import { isTimeLeft } from "../read/scan-turns.js";
 import { EntryOffsets, lowerBound } from "./entries.js";
 import type { EntryView } from "./entries.js";

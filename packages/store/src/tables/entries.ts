@@ -1,5 +1,4 @@
-import { NO_BYTES } from "../bytes/bytes.js";
-import { writeVarint } from "../bytes/varint.js";
+import { NO_BYTES, writeVarint } from "@raftkv/base";
 import { compareKeys } from "./key-order.js";
 
 /**

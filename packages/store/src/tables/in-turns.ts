@@ -1,5 +1,5 @@
 import { crc32 } from "raft-ts/internal/crc";
-import { nextTurn } from "raft-ts/timers";
+import { nextTurn } from "@raftkv/base/timers";
 
 /** Processing this many bytes blocks the event loop for half a millisecond (C5). */
 const BYTES_PER_TURN = 1024 * 1024;

@@ -1,4 +1,4 @@
-import { nextTurn, performance } from "raft-ts/timers";
+import { nextTurn, performance } from "@raftkv/base/timers";
 import { findEntry } from "./entries.js";
 import { hashKey } from "./key-order.js";
 import { BlockScratch } from "./table.js";

@@ -1,4 +1,4 @@
-import { performance } from "raft-ts/timers";
+import { performance } from "@raftkv/base/timers";
 import type { FileSystem } from "../disk/file-system.js";
 import { TableCursor } from "./cursor.js";
 import type { EntryCursor } from "./cursor.js";

@@ -1,7 +1,7 @@
 // Pruning frees the space of deleted keys when the disk has no space for a merge of all tables (W15). An entry is
 // "hidden" if a newer table has the same key. A pass replaces one table at a time by a copy without its hidden entries.
 
-import { nextTurn } from "raft-ts/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import type { FileSystem } from "../disk/file-system.js";
 import { TableCursor } from "./cursor.js";
 import { tablePath } from "./manifest.js";

@@ -1,4 +1,4 @@
-import { nextTurn } from "raft-ts/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import type {
   DatabaseBatch,
   DatabaseIterator,

@@ -1,4 +1,4 @@
-import { nextTurn } from "raft-ts/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import type { DatabaseIterator } from "../disk/database.js";
 import type { TableScan } from "./table-scan.js";
 

@@ -1,8 +1,8 @@
 import { crc32 } from "raft-ts/internal/crc";
+import { writeVarint } from "@raftkv/base";
 import type { FileSystem, WritableFile } from "../disk/file-system.js";
 import { briefPause } from "../bytes/brief-pause.js";
 import { BloomFilter } from "./bloom-filter.js";
-import { writeVarint } from "../bytes/varint.js";
 import { copyBytes, withCapacity } from "./entries.js";
 import type { EntryOffsets, EntrySource } from "./entries.js";
 import { crcInTurns } from "./in-turns.js";

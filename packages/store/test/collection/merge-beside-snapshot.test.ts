@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { until } from "@raftkv/kit";
-import { nextTurn } from "raft-ts/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { revisionOfChange } from "../../dist/record/record-keys.js";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
 import { whenCollected } from "../support/expect-records.js";

@@ -7,7 +7,7 @@
 import { join } from "node:path";
 import { expect } from "chai";
 import { until } from "@raftkv/kit";
-import { nextTurn } from "raft-ts/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { isPack } from "../../dist/disk/change-packs.js";
 import { PACK_REVISIONS } from "../../dist/record/change-ref.js";
 import type { Database, Records } from "../../dist/disk/database.js";

@@ -2,7 +2,7 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { closeWithTest, failure } from "@raftkv/kit";
 import { expect } from "chai";
-import { nextTurn } from "raft-ts/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import type { LevelDatabase } from "../../dist/disk/database.js";
 import { GatedLevel } from "../../dist/disk/gated-level.js";
 import { openLevel } from "../../dist/disk/open-database.js";

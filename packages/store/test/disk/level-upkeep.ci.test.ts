@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { until } from "@raftkv/kit";
 import type { Store } from "@raftkv/store";
 import { expect } from "chai";
-import { nextTurn } from "raft-ts/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import type { LevelTable } from "../../dist/leveldb/level-manifest.js";
 import type { Database } from "../../dist/disk/database.js";
 import { openDatabase } from "../../dist/disk/open-database.js";

@@ -372,7 +372,7 @@ export const MUTANTS: readonly Mutant[] = [
     "  const target = Buffer.allocUnsafe(LATEST_PREFIX_BYTES + key.length);\n  target[0] = LATEST;\n  target.set(key, LATEST_PREFIX_BYTES);\n",
     "  const length = key.indexOf(0) < 0 ? key.length : key.indexOf(0);\n  const target = Buffer.allocUnsafe(1 + length);\n  target[0] = LATEST;\n  target.set(key.subarray(0, length), 1);\n",
   ]),
-  mutant("S7", "a prefix of 0xff bytes covers only itself", "bytes/key-range.ts", [
+  mutant("S7", "a prefix of 0xff bytes covers only itself", "../../base/src/key-range.ts", [
     "if (length === 0) return { start: prefix, end: null };",
     "if (length === 0) return { start: prefix, end: Uint8Array.of(...prefix, 0) };",
   ]),

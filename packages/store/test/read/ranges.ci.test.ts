@@ -1,5 +1,6 @@
 import { expect } from "chai";
-import { CompactedError, FutureRevisionError, prefixRange } from "@raftkv/store";
+import { CompactedError, FutureRevisionError } from "@raftkv/store";
+import { prefixRange } from "@raftkv/base";
 import type { Change, KeyRange, Store } from "@raftkv/store";
 import { byTier, codeOf } from "@raftkv/kit";
 import { makeDirectory, removeDirectories } from "../support/directory.js";

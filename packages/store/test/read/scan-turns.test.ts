@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { nextTurn } from "raft-ts/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { isTimeLeft, scanTurn } from "../../dist/read/scan-turns.js";
 
 describe("scanTurn and isTimeLeft (C5)", () => {

@@ -1,4 +1,5 @@
-import { DEFAULT_SETTINGS, FIRST_CATALOG, rangeOfKey } from "@raftkv/fsm";
+import { DEFAULT_SETTINGS, FIRST_CATALOG } from "@raftkv/fsm";
+import { singleKey } from "@raftkv/base";
 import type { Alarm, Catalog, Command, CommandResult, Envelope, Op, Settings } from "@raftkv/fsm";
 import type { Txn, TxnOutcome } from "@raftkv/fsm";
 import { chunkRange } from "@raftkv/protocol";
@@ -228,11 +229,11 @@ export class Model {
     const now = (): number => (keys.changed ? next : this.revision);
     switch (command.kind) {
       case "put": {
-        this.#checkRoutes([rangeOfKey(command.key)]);
+        this.#checkRoutes([singleKey(command.key)]);
         return { kind: "put", revision: next, previous: put(command, world) };
       }
       case "increment":
-        this.#checkRoutes([rangeOfKey(command.key)]);
+        this.#checkRoutes([singleKey(command.key)]);
         return { kind: "increment", revision: next, value: increment(command, world) };
       case "append":
         this.#checkRoutes([chunkRange(command.name)]);
@@ -253,7 +254,7 @@ export class Model {
         };
       }
       case "undo": {
-        this.#checkRoutes(command.changes.map(({ key }) => rangeOfKey(key)));
+        this.#checkRoutes(command.changes.map(({ key }) => singleKey(key)));
         const verdicts = undo(
           command,
           world,
@@ -474,7 +475,7 @@ function rangesOf(txn: Txn): KeyRange[] {
   const ofOp = (op: Op): KeyRange[] => {
     if (op.kind === "txn") return rangesOf(op);
     if (op.kind === "append") return [chunkRange(op.name)];
-    return [op.kind === "put" || op.kind === "increment" ? rangeOfKey(op.key) : op.range];
+    return [op.kind === "put" || op.kind === "increment" ? singleKey(op.key) : op.range];
   };
   return [...txn.compares.map(({ range }) => range), ...[...txn.then, ...txn.else].flatMap(ofOp)];
 }

@@ -1,4 +1,4 @@
-import { rangeOfKey } from "@raftkv/fsm";
+import { singleKey } from "@raftkv/base";
 import type { Compare, Get, Op, OpResult, Settings, Txn, TxnOutcome } from "@raftkv/fsm";
 import type { KeyRange, KeyValue } from "@raftkv/protocol";
 import { intersect, isOne } from "./keys.js";
@@ -54,12 +54,12 @@ export class ModelTxn {
       case "put": {
         const previous = put(op, this.#world);
         this.#answer(previous === null ? [] : [previous]);
-        this.#written.push(rangeOfKey(op.key));
+        this.#written.push(singleKey(op.key));
         this.#touched.push(op.key);
         return { kind: "put", previous };
       }
       case "increment":
-        this.#written.push(rangeOfKey(op.key));
+        this.#written.push(singleKey(op.key));
         this.#touched.push(op.key);
         return { kind: "increment", value: increment(op, this.#world) };
       case "append":

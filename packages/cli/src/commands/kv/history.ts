@@ -103,8 +103,8 @@ async function versionText(
 
 async function history(context: Context, argv: HistoryArguments): Promise<ExitCode> {
   const keys = range(argv);
-  const isOneKey = argv.key !== undefined && !argv.prefix && !argv.fromKey && argv.end === undefined;
-  const onlyKey = isOneKey ? argumentBytes("KEY", argv.key, argv.keyEncoding) : null;
+  const isSingleKey = argv.key !== undefined && !argv.prefix && !argv.fromKey && argv.end === undefined;
+  const onlyKey = isSingleKey ? argumentBytes("KEY", argv.key, argv.keyEncoding) : null;
   const point = readPointOf(argv);
   const filter = filterOf(argv);
   if (filter.since !== undefined) printNote(context, `since ${shownMoment(filter.since)}`);
@@ -113,7 +113,7 @@ async function history(context: Context, argv: HistoryArguments): Promise<ExitCo
     const toRevision = await revisionOf(context, client, point);
     const read = (folding: { fold: boolean }): Promise<Page> =>
       client.history<Uint8Array>(keys, { ...filter, toRevision, ...folding });
-    let found = await read({ fold: !argv.json && !argv.all && !isOneKey });
+    let found = await read({ fold: !argv.json && !argv.all && !isSingleKey });
     // Folding hides the internal keys of queues and locks. If KEY selects only such keys, the user wants to see them.
     if (isAllFolded(found) && argv.key) {
       const unfoldedPage = await read({ fold: false });
@@ -130,7 +130,7 @@ async function history(context: Context, argv: HistoryArguments): Promise<ExitCo
   }
   if (page.entries.length === 0) {
     const hints = [
-      ...(isOneKey ? ["--prefix lists the keys that start with KEY"] : []),
+      ...(isSingleKey ? ["--prefix lists the keys that start with KEY"] : []),
       ...(argv.by === undefined ? [] : ["without --by, the history shows the authors that you may see"]),
       ...(page.isComplete ? [] : [INCOMPLETE_NOTE]),
     ];

@@ -162,8 +162,8 @@ export function sayTimes({ err }: Context, { since, until }: ReturnType<typeof s
 
 async function undelete(context: Context, argv: UndeleteArguments): Promise<ExitCode> {
   const keys = keysOf(argv);
-  const isOneKey = keys instanceof Uint8Array;
-  if (argv.since === undefined && !isOneKey)
+  const isSingleKey = keys instanceof Uint8Array;
+  if (argv.since === undefined && !isSingleKey)
     throw usageError(
       "a range needs --since, or old deletions would return too: `kv history --deleted` shows their times",
     );
@@ -184,7 +184,7 @@ async function undelete(context: Context, argv: UndeleteArguments): Promise<Exit
   const result = await run(context, argv, revert, continuationOf, "use `import --if-absent`");
   const hints = [
     "found no such deletion by a client",
-    ...(isOneKey && argv.key.endsWith("/") ? ["--prefix selects the keys that start with KEY"] : []),
+    ...(isSingleKey && argv.key.endsWith("/") ? ["--prefix selects the keys that start with KEY"] : []),
     "`kv history` shows what has expired, the authors that you may see, and whether older changes are compacted",
   ];
   return report(context, argv, result, hints.join("; "));

@@ -1,6 +1,6 @@
 import { RaftKvError } from "@raftkv/protocol";
 import type { Compare, TxnOp } from "@raftkv/protocol";
-import { setImmediate } from "@raftkv/protocol/timers";
+import { setImmediate } from "@raftkv/base/timers";
 import { compare } from "../../model/operations.js";
 import type { Operation, OperationResult } from "../../model/operations.js";
 import { pause, willPass } from "../../base/passing.js";

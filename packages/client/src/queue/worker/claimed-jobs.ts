@@ -1,7 +1,7 @@
 // A worker claims jobs by writing a key that lists their entries (their keys under `due`). Several workers may list the
 // same entry: the oldest claim "wins" it, and the others "lose" it. An entry is "gone" once it is deleted or rewritten.
 // An epoch is a worker under one lease. ../claims.ts has the rules.
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import { del, put } from "../../model/operations.js";
 import { willPass } from "../../base/passing.js";
 import type { Batcher } from "./batcher.js";

@@ -3,7 +3,7 @@
 // A job whose worker has died is a "suspect". With each crash it may run beside fewer other suspects, and it begins its
 // last attempt alone. A crash costs every claimed job an attempt, even one that has not begun, so the limits apply to
 // claiming. An "epoch" is a worker under one lease.
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import { decodeJob } from "../layout.js";
 import type { Entry } from "../layout.js";
 import type { Choice } from "./choice.js";

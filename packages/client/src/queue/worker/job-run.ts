@@ -1,8 +1,8 @@
 import { RaftKvError } from "@raftkv/protocol";
 import { WORDING } from "@raftkv/protocol/internal";
-import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
+import { clearTimeout, setTimeout } from "@raftkv/base/timers";
 import { refuseGenerator } from "../../options/options.js";
-import type { Timer } from "@raftkv/protocol/timers";
+import type { Timer } from "@raftkv/base/timers";
 import { invalid } from "../../base/invalid.js";
 import { decodeJson } from "../../model/schema.js";
 import type { Attempt } from "../../recipes/stm-attempt.js";

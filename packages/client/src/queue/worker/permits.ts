@@ -1,6 +1,6 @@
 import { TTL_MS_MAX } from "@raftkv/protocol";
 import type { RaftKvError } from "@raftkv/protocol";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import { increment } from "../../model/operations.js";
 import type { QueueContext } from "../context.js";
 import type { Rate } from "../queue-options.js";

@@ -1,5 +1,5 @@
 import { RaftKvError } from "@raftkv/protocol";
-import { delay } from "@raftkv/protocol/timers";
+import { delay } from "@raftkv/base/timers";
 import { del, put } from "../../model/operations.js";
 import { encodeJson } from "../../model/schema.js";
 import type { RunContext } from "./config.js";

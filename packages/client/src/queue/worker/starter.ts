@@ -1,4 +1,4 @@
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import type { Entry } from "../layout.js";
 import type { RunContext } from "./config.js";
 import { JobRun } from "./job-run.js";

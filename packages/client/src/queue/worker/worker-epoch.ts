@@ -1,6 +1,6 @@
 import { DEADLINE_MS_MAX, RaftKvError } from "@raftkv/protocol";
-import { clearTimeout, performance, setImmediate, setTimeout } from "@raftkv/protocol/timers";
-import type { Timer } from "@raftkv/protocol/timers";
+import { clearTimeout, performance, setImmediate, setTimeout } from "@raftkv/base/timers";
+import type { Timer } from "@raftkv/base/timers";
 import { RENEWALS } from "../../base/renewals.js";
 import type { Lease } from "../../model/lease.js";
 import { del } from "../../model/operations.js";

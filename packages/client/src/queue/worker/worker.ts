@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { hostname } from "node:os";
 import { inspect } from "node:util";
 import { RaftKvError } from "@raftkv/protocol";
-import { clearTimeout, delay, performance, setTimeout } from "@raftkv/protocol/timers";
+import { clearTimeout, delay, performance, setTimeout } from "@raftkv/base/timers";
 import { invalid } from "../../base/invalid.js";
 import { OptionNames } from "../../options/option-names.js";
 import { toCallback, toFunction, toTtlMs } from "../../options/options.js";

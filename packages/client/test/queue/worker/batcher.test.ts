@@ -1,6 +1,6 @@
 import { standIn } from "@raftkv/kit";
 import { RaftKvError } from "@raftkv/protocol";
-import { setImmediate } from "@raftkv/protocol/timers";
+import { setImmediate } from "@raftkv/base/timers";
 import { expect } from "chai";
 import { Batcher } from "../../../dist/queue/worker/batcher.js";
 

@@ -1,6 +1,6 @@
 import { mock } from "node:test";
 import { closeWithTest, standIn } from "@raftkv/kit";
-import { delay, nextTurn } from "@raftkv/protocol/timers";
+import { delay, nextTurn } from "@raftkv/base/timers";
 import { expect } from "chai";
 import { JOB_END, JOB_START } from "../../../dist/queue/diagnostics.js";
 import type { JobAttemptMessage } from "../../../dist/queue/diagnostics.js";

@@ -21,7 +21,7 @@ import {
 import type { JobInfo, Operation } from "@raftkv/client/internal";
 import { Layout, decodeJob, entryName } from "@raftkv/client/queue-layout";
 import { TTL_MS_MAX } from "@raftkv/protocol";
-import { setImmediate } from "@raftkv/protocol/timers";
+import { setImmediate } from "@raftkv/base/timers";
 import { byteString, defineCall } from "../../call.js";
 import { Refusal } from "../../replies.js";
 import type { ConsoleUser } from "../../console-user.js";

@@ -1,7 +1,7 @@
 // These calls find the work queues (docs/reference/queues.md) by their keys, or by the streams that tell them the time.
 import { PLAIN_ROOT, queueOfTimeStream } from "@raftkv/client/internal";
 import { QUEUES_PREFIX } from "@raftkv/client/queue-layout";
-import { prefixRange } from "@raftkv/protocol";
+import { prefixRange } from "@raftkv/base";
 import { byteString, defineCall } from "../../call.js";
 import { Scan } from "../../scan.js";
 

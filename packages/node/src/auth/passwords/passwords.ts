@@ -1,6 +1,6 @@
 import { createHmac, randomBytes, timingSafeEqual } from "node:crypto";
 import type { Secret, User, UsersView } from "@raftkv/fsm";
-import { delay, performance } from "@raftkv/protocol/timers";
+import { delay, performance } from "@raftkv/base/timers";
 import type { RequestRefusal } from "../../base/refusals.js";
 import { STOPPING, unavailable } from "../../base/refusals.js";
 import { LoginQueue } from "./login-queue.js";

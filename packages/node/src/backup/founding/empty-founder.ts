@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { delay, performance } from "@raftkv/protocol/timers";
+import { delay, performance } from "@raftkv/base/timers";
 import { readClusterFile } from "../../data-dir/cluster-file.js";
 import { isWitness } from "../../data-dir/identity.js";
 import type { NodeRecord, RestoredFrom } from "../../data-dir/node-record.js";

@@ -1,4 +1,4 @@
-import { delay, performance } from "@raftkv/protocol/timers";
+import { delay, performance } from "@raftkv/base/timers";
 import type { BackupError } from "../errors.js";
 import type { Listed, Listing, Location } from "./location.js";
 

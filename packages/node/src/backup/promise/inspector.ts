@@ -1,4 +1,4 @@
-import { delay, performance } from "@raftkv/protocol/timers";
+import { delay, performance } from "@raftkv/base/timers";
 import { Bandwidth } from "../../group/snapshot/bandwidth.js";
 import { BackupError } from "../errors.js";
 import { indexOf } from "../format/names.js";

@@ -1,6 +1,6 @@
 import { rm } from "node:fs/promises";
 import { StateMachine, bootstrapCatalog, dueTimeOf } from "@raftkv/fsm";
-import { nextTurn } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { SnapshotFileParser, Store, installSnapshot, receiveSnapshot, settleSnapshot } from "@raftkv/store";
 import type { LogBegin } from "@raftkv/store";
 import type { Frame } from "raft-ts";

@@ -1,4 +1,4 @@
-import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
+import { clearTimeout, performance, setTimeout } from "@raftkv/base/timers";
 import { LogCorruptError } from "raft-ts";
 import { BackupError, isDamage } from "../errors.js";
 import { indexOf } from "../format/names.js";

@@ -1,4 +1,4 @@
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import { indexOf } from "../format/names.js";
 import { damageIn } from "../promise/record.js";
 import type { BackupRecord } from "../promise/record.js";

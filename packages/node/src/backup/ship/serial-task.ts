@@ -1,4 +1,4 @@
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import type { Logger } from "../../log-lines/logger.js";
 
 export interface BackupFailure {

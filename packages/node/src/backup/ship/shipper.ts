@@ -1,4 +1,4 @@
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import { readFrames } from "raft-ts";
 import { VERSION } from "../../base/version.js";
 import { readableData } from "../../group/serving.js";

@@ -1,4 +1,4 @@
-import { clearTimeout, delay, setTimeout } from "@raftkv/protocol/timers";
+import { clearTimeout, delay, setTimeout } from "@raftkv/base/timers";
 import type { SnapshotReader } from "@raftkv/store";
 import { VERSION } from "../../base/version.js";
 import { Bandwidth } from "../../group/snapshot/bandwidth.js";

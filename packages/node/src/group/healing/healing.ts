@@ -13,7 +13,7 @@ import { StoreCorruptError, StoreFailedError, levelFailure } from "@raftkv/store
 import { hasPassed, isUnreadable } from "@raftkv/store/internal";
 import { logIndex } from "raft-ts";
 import type { LogBase, LogIndex, Raft, RaftEvent, ServerId } from "raft-ts";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import type { Logger } from "../../log-lines/logger.js";
 import type { GroupSnapshots } from "../snapshot/group-snapshots.js";
 import { HEALING_TERM } from "../snapshot/wire.js";

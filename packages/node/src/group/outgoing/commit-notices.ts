@@ -1,5 +1,5 @@
 import type { LogIndex, Message, ServerId } from "raft-ts";
-import { performance, setTimeout } from "@raftkv/protocol/timers";
+import { performance, setTimeout } from "@raftkv/base/timers";
 
 type CommitNotice = Extract<Message, { readonly kind: "commitNotice" }>;
 

@@ -1,6 +1,6 @@
-import type { WirePeerMessage } from "@raftkv/protocol";
+import type { WirePeerMessage } from "@raftkv/protocol/peer";
 import type { LogIndex, ServerId } from "raft-ts";
-import { performance, setTimeout } from "@raftkv/protocol/timers";
+import { performance, setTimeout } from "@raftkv/base/timers";
 
 /** The interval of the checks for due appends. A commit that takes longer than this counts as stalled. */
 const CHECK_MS = 5;

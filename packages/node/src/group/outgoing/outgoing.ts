@@ -1,8 +1,8 @@
 import { LogCompactedError, LogRangeError, WalClosedError, invariant, logIndex } from "raft-ts";
 import type { AppendRequest, Frame, GroupId, LogIndex, LogWriter, Message, Raft, ServerId } from "raft-ts";
-import { peerMessageToWire } from "@raftkv/protocol";
-import type { Lane, PackedFrame, PeerMessage, WirePeerMessage } from "@raftkv/protocol";
-import { encodePeerFrameUncopied } from "@raftkv/protocol/internal";
+import { encodePeerFrameUncopied, peerMessageToWire } from "@raftkv/protocol/peer";
+import type { PackedFrame } from "@raftkv/protocol";
+import type { Lane, PeerMessage, WirePeerMessage } from "@raftkv/protocol/peer";
 import { CommitNotices } from "./commit-notices.js";
 import { Flood } from "./flood.js";
 import { HeldAppends } from "./held-appends.js";

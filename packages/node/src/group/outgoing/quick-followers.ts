@@ -1,5 +1,5 @@
 import type { AppendRequest, Configuration, LogIndex, Message, ServerId, Term } from "raft-ts";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import { READERS_MS } from "../reads/readers.js";
 
 const NOBODY: ReadonlySet<ServerId> = new Set();

@@ -1,5 +1,5 @@
 import { randomInt } from "node:crypto";
-import type { SurveyMessage, SurveyResponse } from "@raftkv/protocol";
+import type { SurveyMessage, SurveyResponse } from "@raftkv/protocol/peer";
 import type { Applied } from "@raftkv/store";
 import { logIndex } from "raft-ts";
 import type { GroupId, LogIndex, RaftStatus, ReadGrant, ServerId } from "raft-ts";

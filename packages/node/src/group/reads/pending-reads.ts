@@ -1,5 +1,5 @@
 import { ByNumber } from "@raftkv/protocol";
-import type { SurveyMessage } from "@raftkv/protocol";
+import type { SurveyMessage } from "@raftkv/protocol/peer";
 import type { LogIndex, ReadGrant, ServerId } from "raft-ts";
 import type { AppliedSurvey } from "./applied-survey.js";
 import type { ReadSubject, UnappliedEntries } from "./unapplied-entries.js";

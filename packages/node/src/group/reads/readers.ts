@@ -1,4 +1,4 @@
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import type { Store } from "@raftkv/store";
 
 /** A client that has read within this time is likely to read again. */

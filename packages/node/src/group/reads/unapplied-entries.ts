@@ -1,5 +1,6 @@
 import { byteString } from "@raftkv/protocol/internal";
-import { decode, isOneKey } from "@raftkv/fsm";
+import { decode } from "@raftkv/fsm";
+import { isSingleKey } from "@raftkv/base";
 import type { Command, Op } from "@raftkv/fsm";
 import { parseChunkKey } from "@raftkv/protocol";
 import type { KeyRange } from "@raftkv/protocol";
@@ -191,7 +192,7 @@ class PossibleChanges {
   /** The range is copied, because the log reuses the memory of its entries. */
   #addRange(range: KeyRange): void {
     const { end, start } = range;
-    if (isOneKey(range)) this.#keys.add(byteString(start));
+    if (isSingleKey(range)) this.#keys.add(byteString(start));
     else this.#ranges.push({ start: Buffer.from(start), end: end === null ? null : Buffer.from(end) });
   }
 }

@@ -1,7 +1,7 @@
 import type { CommandResult, StateMachine } from "@raftkv/fsm";
 import { LogCompactedError, LogRangeError, logIndex } from "raft-ts";
 import type { Frame, GroupId, IndexRange, LogIndex, LogWriter, Term } from "raft-ts";
-import { clearTimeout, delay, nextTurn, performance, setTimeout, type Timer } from "@raftkv/protocol/timers";
+import { clearTimeout, delay, nextTurn, performance, setTimeout, type Timer } from "@raftkv/base/timers";
 
 /** The most bytes in one batch, about 20 ms of work for small entries (C5). A larger entry is applied alone. */
 const APPLY_BYTES_MAX = 512 * 1024;

@@ -4,7 +4,7 @@
 //   idle      the limit on bytes, entries or time is reached, or `now` is called   running
 //   running   the checkpoint and the compaction are done, or one has failed        idle
 import type { LogIndex } from "raft-ts";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import type { Logger } from "../../log-lines/logger.js";
 
 export interface CheckpointPolicy {

@@ -1,11 +1,12 @@
 import type { HashPoint } from "@raftkv/fsm";
-import { encodeStateHash } from "@raftkv/protocol";
-import type { PackedFrame, StateHashMessage } from "@raftkv/protocol";
+import { encodeStateHash } from "@raftkv/protocol/peer";
+import type { PackedFrame } from "@raftkv/protocol";
+import type { StateHashMessage } from "@raftkv/protocol/peer";
 import { EVERY_KEY, collectState, hashSmallState, hashWhole } from "@raftkv/store";
 import type { KeysPart, Store } from "@raftkv/store";
 import { logIndex } from "raft-ts";
 import type { Configuration, GroupId, LogIndex, ServerId } from "raft-ts";
-import { delay as pause, performance } from "@raftkv/protocol/timers";
+import { delay as pause, performance } from "@raftkv/base/timers";
 import { ReplicaDiffersError } from "../../base/errors.js";
 import type { Logger } from "../../log-lines/logger.js";
 import { FIRST_KEY, valuesOf, whereOf } from "./checked-part.js";

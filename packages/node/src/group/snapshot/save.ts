@@ -1,6 +1,6 @@
 import { encodeAbout } from "@raftkv/store";
 import type { SnapshotAbout } from "@raftkv/store";
-import { delay as pause, nextTurn, performance } from "@raftkv/protocol/timers";
+import { delay as pause, nextTurn, performance } from "@raftkv/base/timers";
 import type { Bandwidth } from "./bandwidth.js";
 import type { Chunks } from "./transfer.js";
 

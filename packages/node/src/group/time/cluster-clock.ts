@@ -1,5 +1,5 @@
 import { CALENDAR_FORMAT, CLOCK_TOLERANCE_MS } from "@raftkv/fsm";
-import type { ClockMessage } from "@raftkv/protocol";
+import type { ClockMessage } from "@raftkv/protocol/peer";
 import type { Configuration, GroupId, ServerId } from "raft-ts";
 import type { Logger } from "../../log-lines/logger.js";
 import { agreedOffset, describeError, errorOf, isOff } from "./clock-readings.js";

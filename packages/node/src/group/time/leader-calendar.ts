@@ -1,6 +1,6 @@
 import { CALENDAR_FORMAT, CLOCK_TOLERANCE_MS } from "@raftkv/fsm";
 import type { Command, StateMachine } from "@raftkv/fsm";
-import type { ClockMessage } from "@raftkv/protocol";
+import type { ClockMessage } from "@raftkv/protocol/peer";
 import type { ServerId } from "raft-ts";
 import { ClusterClock } from "./cluster-clock.js";
 import type { ClusterClockOptions } from "./cluster-clock.js";

@@ -1,6 +1,6 @@
 import type { StateMachine } from "@raftkv/fsm";
 import type { Store } from "@raftkv/store";
-import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
+import { clearTimeout, performance, setTimeout } from "@raftkv/base/timers";
 import type { Logger } from "../../log-lines/logger.js";
 import { MIB } from "../../settings/knobs/knob.js";
 import { isStoreGone } from "./store-gone.js";

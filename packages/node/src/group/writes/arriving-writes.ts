@@ -1,4 +1,4 @@
-import { clearTimeout, performance, setTimeout, type Timer } from "@raftkv/protocol/timers";
+import { clearTimeout, performance, setTimeout, type Timer } from "@raftkv/base/timers";
 import { Linger } from "./linger.js";
 import type { LogProposal } from "./log-proposal.js";
 import { STOPPING, overloaded } from "../../base/refusals.js";

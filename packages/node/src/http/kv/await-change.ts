@@ -1,6 +1,6 @@
 import type { ServerResponse } from "node:http";
 import type { KeyRange } from "@raftkv/protocol";
-import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
+import { clearTimeout, setTimeout } from "@raftkv/base/timers";
 import { unavailable } from "../../base/refusals.js";
 import type { ServiceConnection } from "../../service/service.js";
 import type { HttpClient } from "./http-client.js";

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 import { LinkProgress } from "@raftkv/protocol";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import type { MonitoredConnection } from "../../net/connection-monitor.js";
 import type { SocketClient } from "../../service/connection.js";
 import type { KeptAccount, Service, ServiceConnection } from "../../service/service.js";

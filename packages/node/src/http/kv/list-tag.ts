@@ -1,6 +1,6 @@
 // A list's entity tag is the number of its keys and the revision of the newest. A put raises the revision, and a
 // deletion lowers the number, so the two identify the contents on every member, whatever is written elsewhere.
-import { singleKey } from "@raftkv/protocol";
+import { singleKey } from "@raftkv/base";
 import type { KeyRange } from "@raftkv/protocol";
 import type { HeldRevision, KeyValue } from "@raftkv/store";
 

@@ -1,7 +1,8 @@
 // Chooses the method of a request to `/kv/KEY`, and implements PUT and DELETE (docs/reference/kv.md).
 import type { IncomingMessage } from "node:http";
 import type { Command, CommandResult } from "@raftkv/fsm";
-import { TTL_MS_MAX, singleKey } from "@raftkv/protocol";
+import { TTL_MS_MAX } from "@raftkv/protocol";
+import { singleKey } from "@raftkv/base";
 import type { TxnOp } from "@raftkv/protocol";
 import { guarded, preconditionsOf } from "./preconditions.js";
 import type { Preconditions } from "./preconditions.js";

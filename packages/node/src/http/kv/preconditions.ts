@@ -1,7 +1,7 @@
 // Parses If-Match and If-None-Match, and turns them into a transaction. A key's entity tag is the revision of its last
 // change (RFC 9110, 13.1).
 import type { IncomingHttpHeaders } from "node:http";
-import { singleKey } from "@raftkv/protocol";
+import { singleKey } from "@raftkv/base";
 import type { Compare, Txn, TxnOp } from "@raftkv/protocol";
 import { invalid } from "./replies.js";
 

@@ -1,8 +1,8 @@
 // Implements GET and HEAD, for a key and for a list (docs/reference/kv.md).
 import { isUtf8 } from "node:buffer";
-import { prefixRange, singleKey } from "@raftkv/protocol";
+import { prefixRange, singleKey } from "@raftkv/base";
 import type { KeyRange } from "@raftkv/protocol";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import type { Read } from "../../service/service.js";
 import { listTag, namesTag } from "./list-tag.js";
 import { includes } from "./preconditions.js";

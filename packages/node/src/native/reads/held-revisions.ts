@@ -1,5 +1,5 @@
 import type { HeldRevision, RangeList, RangeQuery } from "@raftkv/store";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 
 interface Holder {
   hold(revision: number): Pick<HeldRevision, "rangeList" | "release">;

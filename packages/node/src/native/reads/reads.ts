@@ -13,8 +13,8 @@ import {
   leaseTimeToLiveReply,
   rangeReply,
   replyBytes,
-  singleKey,
 } from "@raftkv/protocol";
+import { singleKey } from "@raftkv/base";
 import type {
   AuthQueryRequest,
   CatalogRequest,
@@ -32,7 +32,7 @@ import type {
 } from "@raftkv/protocol";
 import { usageReply } from "@raftkv/protocol/internal";
 import type { ClientLoads, ListPageRequest, UsageRequest } from "@raftkv/protocol/internal";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import { authorizeLeaseKeys, authorizeRead, rightsOf } from "../../auth/authorize.js";
 import { answerQuery, withoutAppendAccess } from "../../auth/queries.js";
 import { notLeader } from "../../base/refusals.js";

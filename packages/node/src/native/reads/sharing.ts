@@ -2,7 +2,8 @@
 import type { StateMachine } from "@raftkv/fsm";
 import { ownerOfHolder, userHolder } from "@raftkv/fsm/internal";
 import type { Holder } from "@raftkv/fsm/internal";
-import { Op, prefixRange } from "@raftkv/protocol";
+import { Op } from "@raftkv/protocol";
+import { prefixRange } from "@raftkv/base";
 import type { Limits, WireReply } from "@raftkv/protocol";
 import { listPageReply } from "@raftkv/protocol/internal";
 import type { ListPage, ListPageRequest, OwnedLeases, QuotaStatus } from "@raftkv/protocol/internal";

@@ -1,4 +1,4 @@
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 
 /** A client is light if it has lately asked for at most this. The gap to `HEAVY_COST` keeps equal clients on one side. */
 export const LIGHT_COST = 16 * 1024;

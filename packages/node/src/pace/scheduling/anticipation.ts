@@ -1,4 +1,4 @@
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 
 /** A queue may yield for this many times as long as its large jobs took, which leaves a flood over a third of the time. */
 const YIELD_FACTOR = 1.75;

@@ -1,4 +1,4 @@
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import { invariant } from "raft-ts";
 
 /** A piece of work. Its cost is in bytes, and work of another kind counts as the bytes that take as long. */

@@ -20,7 +20,7 @@
 // Waiting work is looked at again when other work ends, when a turn ends, and on a timer, because no event shows that
 // a client has fallen silent. Queries change nothing: they answer as of the last `refresh`.
 // docs/internals/decisions/0012-scheduler.md says what rules 2 and 3 gain.
-import { clearTimeout, performance, setImmediate, setTimeout, type Timer } from "@raftkv/protocol/timers";
+import { clearTimeout, performance, setImmediate, setTimeout, type Timer } from "@raftkv/base/timers";
 import { ACTIVE_MS_MIN, ActiveClients, Activity, LIGHT_COST } from "./active-clients.js";
 import { Anticipation } from "./anticipation.js";
 import { Counters } from "./counters.js";

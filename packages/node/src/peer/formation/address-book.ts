@@ -1,4 +1,4 @@
-import type { PeerIdentity, PeerMember } from "@raftkv/protocol";
+import type { PeerIdentity, PeerMember } from "@raftkv/protocol/peer";
 import { formatHostPort } from "../../settings/host-port.js";
 import type { InitialMember } from "../../settings/node-options.js";
 

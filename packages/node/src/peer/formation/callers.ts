@@ -1,4 +1,4 @@
-import type { PeerIdentity } from "@raftkv/protocol";
+import type { PeerIdentity } from "@raftkv/protocol/peer";
 import { Periodic } from "../../pace/periodic.js";
 
 /** The wait is counted in steps, so that time during which the process is suspended does not count. */

@@ -1,5 +1,5 @@
 // The checks of a peer's identity in a handshake, and the messages with which a peer is rejected.
-import type { PeerIdentity, PeerMember } from "@raftkv/protocol";
+import type { PeerIdentity, PeerMember } from "@raftkv/protocol/peer";
 import { WORDING } from "@raftkv/protocol/internal";
 import type { NodeRecord } from "../../data-dir/node-record.js";
 import type { Callers } from "./callers.js";

@@ -1,5 +1,5 @@
-import type { PeerIdentity } from "@raftkv/protocol";
-import { performance } from "@raftkv/protocol/timers";
+import type { PeerIdentity } from "@raftkv/protocol/peer";
+import { performance } from "@raftkv/base/timers";
 import type { NodeRecord } from "../../data-dir/node-record.js";
 import type { PeerRefusal } from "./peer-refusals.js";
 

@@ -1,5 +1,5 @@
 import { MEMBERS_MAX } from "@raftkv/protocol/member-name";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 
 /** How often a node probes the addresses that are in `--initial-cluster` but not among its cluster's members. */
 export const ASK_LISTED_MS = 10_000;

@@ -1,5 +1,5 @@
 import { LOG_FORMAT_BASE } from "@raftkv/fsm";
-import type { PeerIdentity } from "@raftkv/protocol";
+import type { PeerIdentity } from "@raftkv/protocol/peer";
 import { serverId } from "raft-ts";
 import type { Answered } from "../../group/members/view.js";
 import { restoreCommand } from "../../settings/backup-location.js";

@@ -1,5 +1,5 @@
-import type { PeerIdentity } from "@raftkv/protocol";
-import { performance } from "@raftkv/protocol/timers";
+import type { PeerIdentity } from "@raftkv/protocol/peer";
+import { performance } from "@raftkv/base/timers";
 import type { NodeRecord } from "../../data-dir/node-record.js";
 
 /** How long a peer's statement that it has no cluster counts. A rejected peer repeats its handshake within 1.5 s. */

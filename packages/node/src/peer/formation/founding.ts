@@ -1,4 +1,4 @@
-import type { PeerIdentity } from "@raftkv/protocol";
+import type { PeerIdentity } from "@raftkv/protocol/peer";
 import { clusterIdOf } from "../../data-dir/identity.js";
 import type { NodeRecord } from "../../data-dir/node-record.js";
 import type { PeerRefusal } from "./peer-refusals.js";

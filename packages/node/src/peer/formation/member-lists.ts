@@ -1,6 +1,7 @@
 // Compares, merges and converts member lists: this node's own, from node.json (`NodeRecord`), and the one in a
 // handshake (`PeerIdentity`). A list's `membersIndex` is the log index at which it was set, so a higher one is newer.
-import type { MemberAddress, PeerIdentity } from "@raftkv/protocol";
+import type { MemberAddress } from "@raftkv/protocol";
+import type { PeerIdentity } from "@raftkv/protocol/peer";
 import type { MemberRecord, NodeRecord } from "../../data-dir/node-record.js";
 import { quietMsOf } from "../../settings/quiet.js";
 import { formatHostPort } from "../../settings/host-port.js";

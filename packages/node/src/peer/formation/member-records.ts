@@ -1,6 +1,6 @@
 // Updates the member list of node.json (`MemberRecord`) from handshakes, and converts it to and from the form that the
 // log's configurations use (`MemberEntry`).
-import type { PeerIdentity } from "@raftkv/protocol";
+import type { PeerIdentity } from "@raftkv/protocol/peer";
 import { serverId as asServerId } from "raft-ts";
 import type { MemberEntry } from "raft-ts";
 import type { MemberRecord, NodeRecord } from "../../data-dir/node-record.js";

@@ -1,4 +1,5 @@
-import type { LeaderHint, PeerIdentity } from "@raftkv/protocol";
+import type { LeaderHint } from "@raftkv/protocol";
+import type { PeerIdentity } from "@raftkv/protocol/peer";
 import { serverId } from "raft-ts";
 import type { Configuration, MemberEntry, Term } from "raft-ts";
 import { saveRecord } from "../../data-dir/identity.js";

@@ -1,6 +1,6 @@
 // Without TLS, only their addresses tell a member's empty successor from another cluster's node that happens to have
 // the member's name and has been given its IP address (R30, C25).
-import type { PeerIdentity, PeerMember } from "@raftkv/protocol";
+import type { PeerIdentity, PeerMember } from "@raftkv/protocol/peer";
 import { hostNameIn } from "../member-names.js";
 import { lists } from "./member-lists.js";
 import type { PeerRefusal } from "./peer-refusals.js";

@@ -3,7 +3,7 @@ import type { ClientRef, Command, CommandResult, Envelope } from "@raftkv/fsm";
 import { Op, ProtocolError, decodeNodeFrame, encodeReplies } from "@raftkv/protocol";
 import type { Reply, WireReply, WireRequest } from "@raftkv/protocol";
 import { refusalReply } from "../refusals.js";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import type { DurationHistogram } from "../../base/duration-histogram.js";
 import { entryBytes } from "../../group/writes/entry-bodies.js";
 import type { RequestRefusal } from "../../base/refusals.js";

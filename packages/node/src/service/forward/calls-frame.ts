@@ -1,6 +1,8 @@
 import { ByteWriter, encodeInto } from "@raftkv/fsm";
-import { encodeForwardCalls, encodeRequests } from "@raftkv/protocol";
-import type { ForwardCalls, PackedFrame } from "@raftkv/protocol";
+import { encodeRequests } from "@raftkv/protocol";
+import { encodeForwardCalls } from "@raftkv/protocol/peer";
+import type { PackedFrame } from "@raftkv/protocol";
+import type { ForwardCalls } from "@raftkv/protocol/peer";
 import { RequestCall, WriteCall, forwardedEnvelope } from "./call.js";
 import type { Call } from "./call.js";
 

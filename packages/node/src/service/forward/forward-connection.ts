@@ -1,8 +1,9 @@
 import { ByteReader, ByteWriter, NO_SESSION, NewerFormatError, decode, writeResult } from "@raftkv/fsm";
 import type { CommandResult, DecodedCommand } from "@raftkv/fsm";
-import { ProtocolError, decodeForwardCalls, encodeForwardAnswers, encodeReplies } from "@raftkv/protocol";
+import { ProtocolError, encodeReplies } from "@raftkv/protocol";
+import { decodeForwardCalls, encodeForwardAnswers } from "@raftkv/protocol/peer";
 import type { WireReply } from "@raftkv/protocol";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import { refusalReply } from "../refusals.js";
 import type { Scheduler } from "../../pace/scheduling/scheduler.js";
 import type { RequestRefusal } from "../../base/refusals.js";

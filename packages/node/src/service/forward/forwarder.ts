@@ -2,7 +2,7 @@ import { MEMBER_USER, NO_SESSION, STAMPS_FORMAT } from "@raftkv/fsm";
 import type { Command, CommandResult } from "@raftkv/fsm";
 import { ByNumber, REPLY_ERROR } from "@raftkv/protocol";
 import type { LeaderHint, Reply } from "@raftkv/protocol";
-import { performance, setImmediate } from "@raftkv/protocol/timers";
+import { performance, setImmediate } from "@raftkv/base/timers";
 import type { RequestRefusal } from "../../base/refusals.js";
 import { STOPPING, overloaded, unavailable } from "../../base/refusals.js";
 import type { ForwardLane } from "../../peer/forward-lane.js";

@@ -1,6 +1,6 @@
 import { MEMBER_USER } from "@raftkv/fsm";
 import type { Command, CommandResult } from "@raftkv/fsm";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import { WriteCall } from "./call.js";
 import type { Forwarder } from "./forwarder.js";
 

@@ -2,7 +2,7 @@ import type { Socket } from "node:net";
 import type { StateMachine, UsersView } from "@raftkv/fsm";
 import { Holdings, clientHolder, userHolder } from "@raftkv/fsm/internal";
 import { quotaMessage } from "@raftkv/protocol/internal";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import type { Store } from "@raftkv/store";
 import type { Login } from "../../auth/login.js";
 import { overPassingQuota } from "../../base/refusals.js";

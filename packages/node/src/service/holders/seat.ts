@@ -1,6 +1,6 @@
 import type { Socket } from "node:net";
 import type { Holder, Holdings } from "@raftkv/fsm/internal";
-import { setTimeout } from "@raftkv/protocol/timers";
+import { setTimeout } from "@raftkv/base/timers";
 import type { Login } from "../../auth/login.js";
 import type { RequestRefusal } from "../../base/refusals.js";
 import { unavailable } from "../../base/refusals.js";

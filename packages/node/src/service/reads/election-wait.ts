@@ -1,4 +1,4 @@
-import { performance, setTimeout } from "@raftkv/protocol/timers";
+import { performance, setTimeout } from "@raftkv/base/timers";
 import type { RequestRefusal } from "../../base/refusals.js";
 import type { Service } from "../service.js";
 

@@ -1,5 +1,5 @@
 import type { UsersView } from "@raftkv/fsm";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import { NOT_REPLAYED, NOT_SHOWN } from "../../base/refusals.js";
 import type { RequestRefusal } from "../../base/refusals.js";
 import type { Timings } from "../../base/timings.js";

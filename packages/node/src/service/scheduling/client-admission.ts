@@ -1,4 +1,4 @@
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import type { RequestRefusal } from "../../base/refusals.js";
 import { Activity, LIGHT_COST } from "../../pace/scheduling/active-clients.js";
 import { Account } from "../../pace/scheduling/counters.js";

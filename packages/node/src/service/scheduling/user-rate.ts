@@ -1,8 +1,8 @@
 import type { Command } from "@raftkv/fsm";
-import { isSingleKey } from "@raftkv/protocol";
+import { isSingleKey } from "@raftkv/base";
 import { namesLease, quotaMessage } from "@raftkv/protocol/internal";
 import type { QuotaFigures } from "@raftkv/protocol/internal";
-import { performance, setTimeout } from "@raftkv/protocol/timers";
+import { performance, setTimeout } from "@raftkv/base/timers";
 import type { Store } from "@raftkv/store";
 import { overPassingQuota, overloaded } from "../../base/refusals.js";
 import type { RequestRefusal } from "../../base/refusals.js";

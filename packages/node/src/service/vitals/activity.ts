@@ -1,4 +1,4 @@
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import type { Timings } from "../../base/timings.js";
 import type { Group } from "../../group/group.js";
 import type { Mark, Sample } from "./vitals.js";

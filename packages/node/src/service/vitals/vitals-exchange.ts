@@ -1,9 +1,10 @@
 import { CALENDAR_FORMAT } from "@raftkv/fsm";
-import { ProtocolError, encodeVitalsMessage } from "@raftkv/protocol";
-import type { VitalsMessage } from "@raftkv/protocol";
+import { ProtocolError } from "@raftkv/protocol";
+import { encodeVitalsMessage } from "@raftkv/protocol/peer";
+import type { VitalsMessage } from "@raftkv/protocol/peer";
 import { byLoad } from "@raftkv/protocol/internal";
 import type { ClientLoad, ClientLoads } from "@raftkv/protocol/internal";
-import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
+import { clearTimeout, setTimeout } from "@raftkv/base/timers";
 import { InvariantViolation, serverId } from "raft-ts";
 import type { ServerId } from "raft-ts";
 import type { Authority } from "../../auth/authority.js";

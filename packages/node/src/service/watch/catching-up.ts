@@ -1,6 +1,6 @@
 import { CompactedError, StoreClosedError, StoreFailedError } from "@raftkv/store";
 import type { Change } from "@raftkv/store";
-import { nextTurn, performance } from "@raftkv/protocol/timers";
+import { nextTurn, performance } from "@raftkv/base/timers";
 import { ChangeEvents } from "./change-events.js";
 import type { Chunk, WatchHistory } from "./watch-history.js";
 import { WatchIndex } from "./watch-index.js";

@@ -1,4 +1,4 @@
-import { queueMicrotask } from "@raftkv/protocol/timers";
+import { queueMicrotask } from "@raftkv/base/timers";
 import type { Login } from "../../auth/login.js";
 import type { AnsweredWrites } from "../forward/answered-writes.js";
 import type { RequestRefusal } from "../../base/refusals.js";

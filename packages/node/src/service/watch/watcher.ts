@@ -1,5 +1,5 @@
 import { byteString } from "@raftkv/protocol/internal";
-import { isSingleKey } from "@raftkv/protocol";
+import { isSingleKey } from "@raftkv/base";
 import type { KeyRange, WatchRequest } from "@raftkv/protocol";
 import type { Change } from "@raftkv/store";
 import type { Login } from "../../auth/login.js";

@@ -2,7 +2,7 @@ import type { UsersView } from "@raftkv/fsm";
 import type { KeyRange } from "@raftkv/protocol";
 import { CompactedError } from "@raftkv/store";
 import type { Change, Store } from "@raftkv/store";
-import { performance, queueMicrotask } from "@raftkv/protocol/timers";
+import { performance, queueMicrotask } from "@raftkv/base/timers";
 import { authorize } from "../../auth/authorize.js";
 import type { Login } from "../../auth/login.js";
 import type { RequestRefusal } from "../../base/refusals.js";

@@ -1,6 +1,6 @@
-import { isOneKey } from "@raftkv/fsm";
+import { isSingleKey } from "@raftkv/base";
 import type { Command, Op } from "@raftkv/fsm";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import type { KeyRange, Store } from "@raftkv/store";
 import { noSpace, overloaded } from "../../base/refusals.js";
 import { detachFromFrame } from "../../group/writes/log-proposal.js";
@@ -121,5 +121,5 @@ function rangesOf(op: Command | Op): KeyRange[] {
   if (op.kind === "txn") return [...op.then, ...op.else].flatMap(rangesOf);
   // A delete that exceeded the usual limit of keys is repeated with `isLarge`, which raises that limit. The repeat
   // needs no scan, because the first attempt has just been charged.
-  return op.kind === "delete" && !("isLarge" in op) && !isOneKey(op.range) ? [op.range] : [];
+  return op.kind === "delete" && !("isLarge" in op) && !isSingleKey(op.range) ? [op.range] : [];
 }

@@ -1,5 +1,5 @@
 import { LOG_FORMAT, LOG_FORMAT_BASE, STREAMS_FORMAT, formatOf } from "@raftkv/fsm";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import { detachFromFrame } from "../../group/writes/log-proposal.js";
 import type { LogProposal } from "../../group/writes/log-proposal.js";
 import type { RequestRefusal } from "../../base/refusals.js";

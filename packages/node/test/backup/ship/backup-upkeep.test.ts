@@ -7,7 +7,7 @@
 //   "write parts"       stores a snapshot's data, and "write snapshots" the manifest that completes it.
 //   "prune snapshots"   looks for snapshots to delete, and "read snapshot" checks the oldest one that stays.
 import { standIn, stoppedClock } from "@raftkv/kit";
-import { nextTurn } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { expect } from "chai";
 import { named } from "../../../dist/backup/format/names.js";
 import type { Kind } from "../../../dist/backup/format/names.js";

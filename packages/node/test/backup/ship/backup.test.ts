@@ -1,7 +1,7 @@
 // A leader "ships" its log to the backup. Members learn how far the backup reaches by listing its objects. The "lag"
 // is the age of the oldest change that the backup lacks, counted from the first tick that saw the change.
 import { standIn, stoppedClock } from "@raftkv/kit";
-import { nextTurn } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { expect } from "chai";
 import { Backup } from "../../../dist/backup/ship/backup.js";
 import { BackupError } from "../../../dist/backup/errors.js";

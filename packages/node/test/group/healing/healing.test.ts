@@ -3,7 +3,7 @@
 // with the leader, "b". `replaced` reports an installation, and returns false if that snapshot is damaged too.
 import { readdirSync } from "node:fs";
 import { stoppedClock } from "@raftkv/kit";
-import { nextTurn } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { StoreCorruptError } from "@raftkv/store";
 import { expect } from "chai";
 import type { LogBase } from "raft-ts";

@@ -1,7 +1,7 @@
-import { peerMessageToWire } from "@raftkv/protocol";
+import { peerMessageToWire } from "@raftkv/protocol/peer";
 import { expect } from "chai";
 import { until } from "@raftkv/kit";
-import type { WirePeerMessage } from "@raftkv/protocol";
+import type { WirePeerMessage } from "@raftkv/protocol/peer";
 import { logIndex, serverId } from "raft-ts";
 import { HeldAppends } from "../../../dist/group/outgoing/held-appends.js";
 import { appendAfter } from "../../support/core-values.js";

@@ -2,8 +2,8 @@
 // at once if `cached` has them, and otherwise after a `read` from the disk.
 import { expect } from "chai";
 import { until } from "@raftkv/kit";
-import { decodePeerFrame } from "@raftkv/protocol";
-import type { Lane, PeerMessage } from "@raftkv/protocol";
+import { decodePeerFrame } from "@raftkv/protocol/peer";
+import type { Lane, PeerMessage } from "@raftkv/protocol/peer";
 import {
   LogCompactedError,
   LogRangeError,

@@ -1,6 +1,6 @@
 import { stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
-import { nextTurn } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { LogCompactedError, LogRangeError, groupId, logIndex } from "raft-ts";
 import { Applier } from "../../../dist/group/replica/applier.js";
 import { frameOf } from "../../support/core-values.js";

@@ -3,7 +3,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect } from "chai";
 import { closeWithTest, until } from "@raftkv/kit";
-import { decodeDataMessage } from "@raftkv/protocol";
+import { decodeDataMessage } from "@raftkv/protocol/peer";
 import type { KeysPart } from "@raftkv/store";
 import { groupId, serverId } from "raft-ts";
 import type { ServerId } from "raft-ts";

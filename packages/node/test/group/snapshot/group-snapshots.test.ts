@@ -1,5 +1,5 @@
 import { closeWithTest, stoppedClock } from "@raftkv/kit";
-import { nextTurn } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { expect } from "chai";
 import { groupId, logIndex, serverId, term } from "raft-ts";
 import type { LogIndex, RaftStatus } from "raft-ts";

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { nextTurn } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { until } from "@raftkv/kit";
 import { serverId } from "raft-ts";
 import { SnapshotReceiver } from "../../../dist/group/snapshot/receiver.js";

@@ -1,4 +1,4 @@
-import { nextTurn } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { Bandwidth } from "../../../dist/group/snapshot/bandwidth.js";
 import type { SnapshotSenderOptions } from "../../../dist/group/snapshot/sender.js";
 import type { Chunks } from "../../../dist/group/snapshot/transfer.js";

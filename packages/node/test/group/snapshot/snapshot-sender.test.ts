@@ -1,7 +1,7 @@
 import { rmSync } from "node:fs";
 import { expect } from "chai";
 import { closeWithTest, temporaryDirectory, until } from "@raftkv/kit";
-import type { SnapshotBody } from "@raftkv/protocol";
+import type { SnapshotBody } from "@raftkv/protocol/peer";
 import { Store } from "@raftkv/store";
 import { serverId, term } from "raft-ts";
 import { Bandwidth } from "../../../dist/group/snapshot/bandwidth.js";

@@ -8,7 +8,7 @@ import { readdirSync } from "node:fs";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect } from "chai";
 import { until } from "@raftkv/kit";
-import type { SnapshotMessage } from "@raftkv/protocol";
+import type { SnapshotMessage } from "@raftkv/protocol/peer";
 import { installSnapshot } from "@raftkv/store";
 import { serverId, term } from "raft-ts";
 import { fromWire } from "../../../dist/group/snapshot/wire.js";

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { nextTurn } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { Bandwidth } from "../../../dist/group/snapshot/bandwidth.js";
 import { Transfer } from "../../../dist/group/snapshot/transfer.js";
 import { announcementOf, baseAt } from "../../support/core-values.js";

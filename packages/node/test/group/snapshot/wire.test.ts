@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { decodeSnapshotMessage, encodeSnapshotMessage } from "@raftkv/protocol";
+import { decodeSnapshotMessage, encodeSnapshotMessage } from "@raftkv/protocol/peer";
 import { groupId, logIndex, term } from "raft-ts";
 import { HEALING_TERM, fromWire, toWire } from "../../../dist/group/snapshot/wire.js";
 import type { TransferMessage } from "../../../dist/group/snapshot/wire.js";

@@ -1,4 +1,4 @@
-import { nextTurn } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { expect } from "chai";
 import { Upkeep } from "../../../dist/group/upkeep/upkeep.js";
 import type { UpkeepMachine } from "../../../dist/group/upkeep/upkeep.js";

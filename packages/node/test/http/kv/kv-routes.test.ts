@@ -1,6 +1,6 @@
 import { Socket } from "node:net";
 import { standIn, stoppedClock } from "@raftkv/kit";
-import { nextTurn } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { expect } from "chai";
 import { ANONYMOUS } from "../../../dist/auth/login.js";
 import { NOT_ROOT, NO_LOGIN } from "../../../dist/auth/refusals.js";

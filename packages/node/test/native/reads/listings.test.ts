@@ -1,6 +1,7 @@
 // `listingReply` returns pages of the streams, and of the keys that have a TTL. Ann may read what begins with "a".
 import { mock } from "node:test";
-import { Op, prefixRange } from "@raftkv/protocol";
+import { Op } from "@raftkv/protocol";
+import { prefixRange } from "@raftkv/base";
 import { expect } from "chai";
 import type { Login } from "../../../dist/auth/login.js";
 import { NO_LOGIN } from "../../../dist/auth/refusals.js";

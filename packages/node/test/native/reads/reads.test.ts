@@ -2,17 +2,10 @@
 import { mock } from "node:test";
 import { dueTimeOf } from "@raftkv/fsm";
 import { stopClock, until } from "@raftkv/kit";
-import {
-  DEFAULT_LIMITS,
-  Op,
-  expiryListReply,
-  keyTimeToLiveReply,
-  prefixRange,
-  replyBytes,
-  singleKey,
-} from "@raftkv/protocol";
+import { DEFAULT_LIMITS, Op, expiryListReply, keyTimeToLiveReply, replyBytes } from "@raftkv/protocol";
+import { prefixRange, singleKey } from "@raftkv/base";
 import type { Limits, Reply } from "@raftkv/protocol";
-import { nextTurn } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { expect } from "chai";
 import { Scheduler } from "../../../dist/pace/scheduling/scheduler.js";
 import { ClientAdmission } from "../../../dist/service/scheduling/client-admission.js";

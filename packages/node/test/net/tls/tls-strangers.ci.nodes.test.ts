@@ -5,7 +5,8 @@ import { connect } from "@raftkv/client";
 import { PATIENT, closeWithTest, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
-import { CLIENT_PATH, PEER_PATH } from "@raftkv/protocol";
+import { CLIENT_PATH } from "@raftkv/protocol";
+import { PEER_PATH } from "@raftkv/protocol/peer";
 import { expect } from "chai";
 import { CLIENT_MUTUAL_TLS, PEER_TLS, clientTls, getSecurely } from "../../support/certificates.js";
 

@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import type { Command } from "@raftkv/fsm";
-import { decodeForwardAnswers, decodeForwardCalls, encodeForwardCalls } from "@raftkv/protocol";
+import { decodeForwardAnswers, decodeForwardCalls, encodeForwardCalls } from "@raftkv/protocol/peer";
 import type { PackedFrame } from "@raftkv/protocol";
 import { Scheduler } from "../../../dist/pace/scheduling/scheduler.js";
 import { ForwardConnection } from "../../../dist/service/forward/forward-connection.js";

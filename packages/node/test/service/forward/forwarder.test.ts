@@ -1,7 +1,8 @@
 import { expect } from "chai";
 import { ByteReader, decode } from "@raftkv/fsm";
 import type { Command, CommandResult } from "@raftkv/fsm";
-import { Op, decodeForwardCalls } from "@raftkv/protocol";
+import { Op } from "@raftkv/protocol";
+import { decodeForwardCalls } from "@raftkv/protocol/peer";
 import type { PackedFrame } from "@raftkv/protocol";
 import { refusalReply } from "../../../dist/service/refusals.js";
 import { RequestCall, WriteCall, decodedReply } from "../../../dist/service/forward/call.js";

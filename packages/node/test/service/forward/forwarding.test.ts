@@ -2,7 +2,7 @@
 // to a leader, and the leader's answers straight back. The test applies the leader's proposals by hand.
 import { stoppedClock } from "@raftkv/kit";
 import type { PackedFrame } from "@raftkv/protocol";
-import { nextTurn } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { expect } from "chai";
 import type { LogProposal } from "../../../dist/group/writes/log-proposal.js";
 import { WriteCall } from "../../../dist/service/forward/call.js";

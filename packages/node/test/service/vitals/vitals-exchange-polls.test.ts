@@ -1,8 +1,9 @@
 import { standIn, stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
-import { nextTurn } from "@raftkv/protocol/timers";
-import { ProtocolError, decodeDataMessage } from "@raftkv/protocol";
-import type { VitalsMessage } from "@raftkv/protocol";
+import { nextTurn } from "@raftkv/base/timers";
+import { ProtocolError } from "@raftkv/protocol";
+import { decodeDataMessage } from "@raftkv/protocol/peer";
+import type { VitalsMessage } from "@raftkv/protocol/peer";
 import { InvariantViolation, serverId } from "raft-ts";
 import { FIRST_GROUP } from "../../../dist/group/open-group.js";
 import { VitalsExchange } from "../../../dist/service/vitals/vitals-exchange.js";

@@ -2,7 +2,7 @@
 // chunk is one revision, all of whose changes are to the key "k". `reads` lists the revisions that were read.
 import { until } from "@raftkv/kit";
 import type { KeyRange } from "@raftkv/protocol";
-import { nextTurn } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import type { Change } from "@raftkv/store";
 import { expect } from "chai";
 import { CatchingUp } from "../../../dist/service/watch/catching-up.js";

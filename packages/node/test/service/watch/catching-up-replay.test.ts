@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { nextTurn } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { CompactedError, StoreClosedError, StoreFailedError } from "@raftkv/store";
 import { CatchingUp } from "../../../dist/service/watch/catching-up.js";
 import { Watcher } from "../../../dist/service/watch/watcher.js";

@@ -4,7 +4,8 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect } from "chai";
 import { until } from "@raftkv/kit";
-import { Op, prefixRange, singleKey } from "@raftkv/protocol";
+import { Op } from "@raftkv/protocol";
+import { prefixRange, singleKey } from "@raftkv/base";
 import type { KeyRange, NodeFrame } from "@raftkv/protocol";
 import type { Change } from "@raftkv/store";
 import { seededRandom } from "../../support/random.js";

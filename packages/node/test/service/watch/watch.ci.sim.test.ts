@@ -1,7 +1,8 @@
 import { byTier, until } from "@raftkv/kit";
 import { simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
-import { Op, compactRequest, prefixRange, singleKey } from "@raftkv/protocol";
+import { Op, compactRequest } from "@raftkv/protocol";
+import { prefixRange, singleKey } from "@raftkv/base";
 import { expect } from "chai";
 import { askSettled } from "../../support/simulated.js";
 import { WatchLog, WatchingClient } from "../../support/watching-client.js";

@@ -7,13 +7,12 @@ import {
   Op,
   REPLY_ERROR,
   deleteRequest,
-  prefixRange,
   putRequest,
-  singleKey,
   txnRequest,
   watchCancelRequest,
   watchRequest,
 } from "@raftkv/protocol";
+import { prefixRange, singleKey } from "@raftkv/base";
 import { RawClient } from "../../support/raw-client.js";
 import { WatchLog, WatchingClient } from "../../support/watching-client.js";
 

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { nextTurn } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { Watches } from "../../../dist/service/watch/watches.js";
 import { ANN, NOBODY, twoUsers } from "../../auth/two-users.js";
 import { formWith, watchWith } from "../../support/watch-values.js";

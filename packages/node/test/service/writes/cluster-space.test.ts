@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { nextTurn } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/base/timers";
 import { logIndex, serverId } from "raft-ts";
 import { SPACE } from "../../../dist/base/space-level.js";
 import type { SpaceLevel, SpaceReport } from "../../../dist/base/space-level.js";

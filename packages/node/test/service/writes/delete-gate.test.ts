@@ -2,7 +2,7 @@ import type { Command } from "@raftkv/fsm";
 import { stopClock, until } from "@raftkv/kit";
 import type { RangeQuery } from "@raftkv/store";
 import { expect } from "chai";
-import { rangeOfKey } from "@raftkv/fsm";
+import { singleKey } from "@raftkv/base";
 import { DeleteGate } from "../../../dist/service/writes/delete-gate.js";
 import { WAITING_BYTES_MAX } from "../../../dist/service/writes/calendar-gate.js";
 import { logProposal } from "../../support/proposals.js";
@@ -20,7 +20,7 @@ const KEYS = ["a", "b", "c", "d"].map((key) => Buffer.from(key));
 const ALL_BYTES = 136;
 const deleteFrom = (start: string) => deleteOf({ start: Buffer.from(start), end: null });
 const DELETE_ALL = deleteFrom("a");
-const DELETE_ONE = { ...DELETE_ALL, range: rangeOfKey(Buffer.from("a")) };
+const DELETE_ONE = { ...DELETE_ALL, range: singleKey(Buffer.from("a")) };
 
 let leader: SoleLeader;
 

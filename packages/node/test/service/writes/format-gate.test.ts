@@ -1,7 +1,8 @@
 import { mock } from "node:test";
 import { stopClock } from "@raftkv/kit";
 import { expect } from "chai";
-import { NO_SESSION, rangeOfKey } from "@raftkv/fsm";
+import { NO_SESSION } from "@raftkv/fsm";
+import { singleKey } from "@raftkv/base";
 import type { Command } from "@raftkv/fsm";
 import { FormatGate } from "../../../dist/service/writes/format-gate.js";
 import type { LogProposal } from "../../../dist/group/writes/log-proposal.js";
@@ -10,7 +11,7 @@ import { soleLeader } from "../../support/sole-leader.js";
 
 // NEW needs log format 6, and OLD does not. Each test starts in format 5, with members that all support format 6.
 const NEW: Command = { kind: "increment", key: Buffer.from("n"), by: 1, ttlMs: 0 };
-const OLD: Command = { kind: "delete", range: rangeOfKey(Buffer.from("n")), wantPrevious: false };
+const OLD: Command = { kind: "delete", range: singleKey(Buffer.from("n")), wantPrevious: false };
 const HOUR_MS = 3_600_000;
 
 describe("FormatGate (F10)", () => {
@@ -78,7 +79,7 @@ describe("FormatGate (F10)", () => {
   });
 
   it("refuses the access type append while a member runs 0.2.0, and lets older commands pass", () => {
-    const permission = { access: "append", range: rangeOfKey(Buffer.from("n")) } as const;
+    const permission = { access: "append", range: singleKey(Buffer.from("n")) } as const;
     const allow: Command = { kind: "authChange", change: { kind: "roleAllow", name: "r", permission } };
     settings.logFormat = 6;
     pass("allow", allow);

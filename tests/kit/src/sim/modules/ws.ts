@@ -1,6 +1,6 @@
 // Stands in for `ws`. The library itself rests on Node's streams, whose order of events differs between versions of Node.js.
 import { EventEmitter } from "node:events";
-import { PEER_PATH, decodePeerHello } from "@raftkv/protocol";
+import { PEER_PATH, decodePeerHello } from "@raftkv/protocol/peer";
 import { Socket } from "../system/socket.js";
 import type { Lookup } from "./dns.js";
 import { setTimeout } from "./timers.js";

@@ -58,7 +58,7 @@ export const STATE_MARKS: readonly Mark[] = [
       "if (count > leaseExpiryKeysMax && ",
       "count > leaseExpiryKeysMax && this.leases.size > 0",
     ],
-    ["a range is compared in several pages", "range = { start: rangeOfKey(last.key)"],
+    ["a range is compared in several pages", "range = { start: singleKey(last.key)"],
     ["a transaction reads a range that it has written", "if (isStale) this.stale.add(op);", "isStale"],
   ),
   ...marksIn("fsm/src/apply/txn-view.ts", [

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { Readable } from "node:stream";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { performance } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/base/timers";
 import type { Client, ClientOptions } from "minio";
 import { REGION, s3AddressOf } from "../../../settings/backup-location.js";
 import type { S3Address } from "../../../settings/backup-location.js";

@@ -1,5 +1,5 @@
 import type { Random } from "@raftkv/kit";
-import { prefixRange, singleKey } from "@raftkv/protocol";
+import { prefixRange, singleKey } from "@raftkv/base";
 import type { KeyRange } from "@raftkv/protocol";
 
 export const PREFIX = "reads/";

@@ -1,13 +1,6 @@
 import type { Random } from "@raftkv/kit";
-import {
-  EVERYTHING,
-  Op,
-  REPLY_ERROR,
-  getRequest,
-  rangeRequest,
-  singleKey,
-  txnRequest,
-} from "@raftkv/protocol";
+import { EVERYTHING, Op, REPLY_ERROR, getRequest, rangeRequest, txnRequest } from "@raftkv/protocol";
+import { singleKey } from "@raftkv/base";
 import type { ErrorReply, KeyRange, KeyValue, Reply, TxnGet } from "@raftkv/protocol";
 import { ALL_HOT, rangeAround } from "./keys.js";
 import type { NodeLink, Request } from "./node-link.js";

@@ -13,9 +13,9 @@ import {
   leaseGrantRequest,
   leaseRevokeRequest,
   putRequest,
-  singleKey,
   txnRequest,
 } from "@raftkv/protocol";
+import { singleKey } from "@raftkv/base";
 import type { Reply, Txn, TxnOp } from "@raftkv/protocol";
 import { ALL_HOT, PREFIX, STREAM, rangeAround } from "./keys.js";
 import type { NodeLink, Request } from "./node-link.js";

@@ -40,7 +40,7 @@ export class VarintReader {
 }
 
 /** Writes a number up to 2^53 - 1 as unsigned LEB128, and returns the offset after it. */
-export function writeVarint(target: Buffer, offset: number, number: number): number {
+export function writeVarint(target: Uint8Array, offset: number, number: number): number {
   let at = offset;
   let value = number;
   while (value > BITWISE_MAX) {
@@ -53,4 +53,11 @@ export function writeVarint(target: Buffer, offset: number, number: number): num
   }
   target[at++] = value;
   return at;
+}
+
+/** Returns how many bytes `writeVarint` writes for the number. */
+export function varintBytes(number: number): number {
+  let bytes = 1;
+  for (let limit = MORE; number >= limit; limit *= MORE) bytes += 1;
+  return bytes;
 }

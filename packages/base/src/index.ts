@@ -1,0 +1,3 @@
+export * from "./bytes.js";
+export * from "./key-range.js";
+export * from "./varint.js";
