@@ -11,23 +11,8 @@ const DAY_MS = 86_400_000;
 export const AHEAD_MS_MAX = 60_000;
 
 const AGO_MS_MAX = 3650 * DAY_MS;
-const MONTHS = "january february march april may june july august september october november december".split(
-  " ",
-);
-const WEEKDAY =
-  /^(?:mon|tues?|wed(?:nes)?|thu(?:rs)?|fri|sat(?:ur)?|sun)(?:day)?,? (?=\d{4}|\d+[ /-][a-z]{3}|[a-z]{3,9} \d)/i;
-/** Matches "5 Mar" or "March 5", an optional year, and the rest of the text. */
-const NAMED_DAY =
-  /^(?:(\d\d?)[ /-]([a-z]{3,9})|([a-z]{3,9}) (\d\d?)\b),?(?:[ /-](\d{4})[,:]?)?(?: at)? ?(.*)$/i;
-/**
- * The UTC offsets of the zone names that `date` prints. Names that several zones share, such as CST, IST and BST, are
- * left out.
- */
-const ZONES: Readonly<Record<string, string>> = Object.fromEntries(
-  "WET+00 WEST+01 CET+01 CEST+02 EET+02 EEST+03 MSK+03 JST+09 KST+09 AEST+10 AEDT+11 EST-05 EDT-04 MST-07 MDT-06 PST-08 PDT-07"
-    .split(" ")
-    .map((zone) => [zone.slice(0, -3), zone.slice(-3)]),
-);
+/** The zone in a date that a program has printed. Names such as CST and IST stand for several zones, so none is read. */
+const PRINTED_ZONE = / (?:UTC|GMT|(?:GMT)?[+-]\d{4}(?: \(.*\))?)(?=(?: \d{4})?$)/;
 
 /** Drops what comes along when a time is copied, such as brackets and the history's "about". */
 function withoutDecoration(pasted: string): string {
@@ -60,27 +45,15 @@ export function lastMsOf(pasted: string): number {
   return /\d:\d\d:\d\d(?![.,:]\d)/.test(pasted) ? 999 : 0;
 }
 
-/** Rewrites the dates of `date`, HTTP, git, JavaScript, Go and server logs in the order of ISO 8601. */
-function inIsoOrder(text: string, nowMs: number): string {
-  const plain = text
-    .replace(WEEKDAY, "")
-    // An offset makes the zone's name after it redundant, as in "+0100 CET".
-    .replace(/(?<=[+-]\d{4}) (?:\(.*\)|[A-Z]{3,5})$/, "")
-    .replace(/^(\d{4})\/(\d\d)\/(\d\d)/, "$1-$2-$3")
-    // People write CET in summer too, so a zone's name counts only after seconds, where a program has put it.
-    .replace(/(?<=:\d\d:[\d.]+ (?:[AP]M )?)[A-Z]{3,4}\b/, (name) => ZONES[name] ?? name);
-  const [, dayBefore, monthAfter, monthBefore, dayAfter, year, rest = ""] = NAMED_DAY.exec(plain) ?? [];
-  const month = (monthBefore ?? monthAfter)?.toLowerCase();
-  if (month === undefined) return plain;
-  const monthIndex = MONTHS.findIndex((name) => name.startsWith(month));
-  if (monthIndex === -1) return plain;
-  // `date` and git print the year after the time of day.
-  const lateYear = year === undefined ? / (\d{4})\b/.exec(rest) : null;
-  const date = [year ?? lateYear?.[1] ?? new Date(nowMs).getFullYear(), monthIndex + 1, dayAfter ?? dayBefore]
-    .map((part) => String(part).padStart(2, "0"))
-    .join("-");
-  const time = lateYear === null ? rest : rest.replace(lateYear[0], "");
-  return `${date} ${time}`.trim();
+/** Parses the dates of `date -u`, HTTP, git and JavaScript. Returns Unix milliseconds, or NaN. */
+function printedMomentOf(text: string): number {
+  // `Date` guesses a missing year and turns February 30 into March, so the text must name the day that it has read.
+  const [weekday, , month, year] = new Date(`${text.replace(PRINTED_ZONE, "")} UTC`)
+    .toUTCString()
+    .split(/,? /);
+  const words = text.split(/,? /);
+  const isNamed = [weekday, month, year].every((word) => word !== undefined && words.includes(word));
+  return isNamed && PRINTED_ZONE.test(text) ? Date.parse(text) : Number.NaN;
 }
 
 /** Returns Unix milliseconds, or NaN. A time without a zone is in `localZone`, or else in that of this machine. */
@@ -92,7 +65,7 @@ export function momentOf(pasted: string, nowMs: number, localZone?: string): num
   if (/^@\d+(?:\.\d+)?$/.test(text)) return Math.round(Number(text.slice(1)) * 1000);
   // Unix milliseconds must have 13 digits, because a shorter number could be seconds or a date without dashes.
   if (/^\d{13}$/.test(text)) return Number(text);
-  return calendarMomentOf(inIsoOrder(text, nowMs), nowMs, localZone);
+  return MOMENT.test(text) ? calendarMomentOf(text, nowMs, localZone) : printedMomentOf(text);
 }
 
 /** Parses a day, a time of day, or both. Returns Unix milliseconds, or NaN. */
