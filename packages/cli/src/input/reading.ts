@@ -16,12 +16,6 @@ const ONLY_READS = /^raftkv (?:export|backup changes|kv (?:range|watch|history))
 const HELP = /^(?:--?h(?:elp)?|--help-all)(?:=true)?$/;
 const VERSION = /^--version(?:=true)?$/;
 const NAME_A_CLUSTER = "name a cluster with --endpoints HOST:PORT";
-/** These switches take only `true` and `false`. Released versions let the others be turned off with `=no` or `=` too. */
-const STRICT_SWITCHES = new Set(
-  "json detach init join insecure witness client-cert-auth prefix from-key keys-only count-only prev put delete once learner force yes all check control mark-compacted hash listen no-wait command-only follow backwards verbatim require-fence skip-trimmed clear new chunks no-password create-root auth-without-peer-tls initial-auth".split(
-    " ",
-  ),
-);
 
 /** The command that a line names. */
 interface Named {
@@ -74,8 +68,7 @@ function findCommand(typed: readonly string[], syntax: Syntax, path: readonly nu
 
 function switchValue(flag: string, value = "true"): boolean {
   if (/^(["']?)true\1$/.test(value)) return true;
-  if (STRICT_SWITCHES.has(flag.slice(2)) ? value === "false" : /^(?:false|no?|off|0|)$/i.test(value))
-    return false;
+  if (value === "false") return false;
   throw usageError(`${flag} is "${unescapeText(value)}", but takes no value, or true or false`);
 }
 

@@ -167,7 +167,7 @@ describe("the reading of a command line", () => {
     "kv usage a/ --prefix": { prefix: "a/" },
     "kv history --by -- -x": { by: "-x" },
     "kv undo 5 --dryRun": { dryRun: true },
-    "kv undo 5 --dry-run --dry-run=no": { dryRun: false },
+    "kv undo 5 --dry-run --dry-run=false": { dryRun: false },
     "kv --ttl 5s put k v --key f": { key: "k", ttl: "5s", tlsKey: "f" },
     "lock l -- ls --help": { name: "l" },
     "lock l -- ls -h x": { name: "l" },

@@ -181,6 +181,7 @@ describe("a wrong command line exits with 2 and says what is wrong:", () => {
     ["kv put k v --timeout -5s", /--timeout is "-5s"/],
     ["kv put k v --json=yes", /--json is "yes"/],
     ["node start --client-cert-auth=", /--client-cert-auth is ""/],
+    ["kv undo 5 --dry-run=", /--dry-run is ""/],
     ["kv undo 5 --dry-run=yes", /--dry-run is "yes"/],
     ["kv undo 5 --dryRun=1", /--dryRun is "1"/],
     ["import f --if-absent=True", /--if-absent is "True"/],
