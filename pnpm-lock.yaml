@@ -27,9 +27,6 @@ importers:
       croner:
         specifier: ^11.2.0
         version: 11.2.0
-      dotenv:
-        specifier: ^18.0.10
-        version: 18.0.10
       fs-native-extensions:
         specifier: 1.5.1
         version: 1.5.1
@@ -48,6 +45,9 @@ importers:
       prom-client:
         specifier: ^15.1.3
         version: 15.1.3
+      properties-file:
+        specifier: ^5.0.7
+        version: 5.0.7
       reflect-metadata:
         specifier: ^0.2.2
         version: 0.2.2
@@ -109,6 +109,9 @@ importers:
       diff:
         specifier: ^10.0.1
         version: 10.0.1
+      dotenv:
+        specifier: ^18.0.10
+        version: 18.0.10
       express:
         specifier: ^5.3.0
         version: 5.3.0(supports-color@8.1.1)
@@ -255,9 +258,6 @@ importers:
       cli-table3:
         specifier: ^0.6.5
         version: 0.6.5
-      dotenv:
-        specifier: ^18.0.10
-        version: 18.0.10
       fs-native-extensions:
         specifier: 1.5.1
         version: 1.5.1
@@ -267,6 +267,9 @@ importers:
       level:
         specifier: ^10.0.0
         version: 10.0.0
+      properties-file:
+        specifier: ^5.0.7
+        version: 5.0.7
       reflect-metadata:
         specifier: ^0.2.2
         version: 0.2.2
@@ -2460,6 +2463,10 @@ packages:
     resolution: {integrity: sha512-6ZiOBfCywsD4k1BN9IX0uZhF+tJkV8q8llP64G5Hajs4JOeVLPCwpPVcpXy3BwYiUGgyJzsJJQeOIv7+hDSq8g==}
     engines: {node: ^16 || ^18 || >=20}
 
+  properties-file@5.0.7:
+    resolution: {integrity: sha512-Hoae9SnNTJebHujv5gdOtb7stArj27GcKzWxerrQgjuHasE+VT7G10Q6rR2wRWTjaACkT4zRigAtqnkMOz9BIA==}
+    engines: {node: '>=0.4.0'}
+
   proxy-addr@2.0.8:
     resolution: {integrity: sha512-5nnx0yGyVUcY6t9RnWcARWtwT9F1D8O9rt08htPvnd49W1IgZtmLkhu9WfMzQj1cFxjHIO6connUNVW5k7AVyQ==}
     engines: {node: '>= 0.10'}
@@ -4301,6 +4308,8 @@ snapshots:
     dependencies:
       '@opentelemetry/api': 1.10.0
       tdigest: 0.1.3
+
+  properties-file@5.0.7: {}
 
   proxy-addr@2.0.8:
     dependencies:

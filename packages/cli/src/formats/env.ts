@@ -1,43 +1,29 @@
-import { parse } from "dotenv";
+// Reads a `.env` file as dotenv does. dotenv itself would cut `a#b` at the `#`, and skip bad lines in silence.
 import { badLine, looksEmptied } from "./tree.js";
-import type { Pair } from "./tree.js";
+import type { Pair, Warn } from "./tree.js";
 
-const NAME = /^\s*(?:export\s+)?([\w.-]+)\s*=(\s*)/;
+const NAME = /^\s*(?:export\s+)?([\w.-]+)(?:\s*=|:(?=\s))(\s*)/;
 const COMMENT = /^\s*(?:#|$)/;
+/** Hosting services put JSON in quotes without escaping those inside, so the last quote before a comment closes it. */
+const LOOSELY_QUOTED = /^(["'`]).*?\1(?=\s+#|\s*$)/s;
 
-interface Value {
-  /** The value as it stands in the file, with its quotes. */
-  readonly typed: string;
-  readonly value: string;
-}
-
-/** Reads a `.env` file. dotenv gets one assignment at a time, because it skips what it does not understand. */
-export function* assignmentsOf(text: string, warn: (text: string) => void): Generator<Pair> {
-  let at = 0;
-  let line = 1;
-  while (at < text.length) {
+export function* assignmentsOf(text: string, warn: Warn): Generator<Pair> {
+  for (let at = 0, line = 1; at < text.length; at = endOfLine(text, at) + 1, line += 1) {
     const statement = text.slice(at, endOfLine(text, at));
-    if (COMMENT.test(statement)) {
-      at += statement.length + 1;
-      line += 1;
-      continue;
-    }
+    if (COMMENT.test(statement)) continue;
     const [head, key = "", space = ""] = NAME.exec(statement) ?? [];
     if (head === undefined)
       throw badLine(line, "is not NAME=value, with a name of letters, digits, _, . and -");
-    const start = at + head.length;
-    const firstCharacter = text.charAt(start);
-    if (/[‘’“”„]/.test(firstCharacter))
-      throw badLine(line, "has typographic quotes: use straight ones, or put those around them");
-    const { typed, value } = /["'`]/.test(firstCharacter)
-      ? quotedValue(text, start, line)
-      : bareValue(space + statement.slice(head.length), line, warn);
-    const doubt = doubtfulPartOf(typed);
+    const rest = statement.slice(head.length);
+    if (/^\s+#\S/.test(space + rest)) warn(looksEmptied(line));
+    const quoted = quotedAt(text, at + head.length) ?? LOOSELY_QUOTED.exec(rest)?.[0];
+    const typed = quoted ?? (space + rest).replace(/\s#.*/s, "").trim();
+    const doubt = doubtfulPartOf(typed, quoted !== undefined);
     if (doubt !== null) warn(`line ${line} has ${doubt} in the value of ${key}, which is stored as typed`);
-    yield { line, key, value };
+    yield { line, key, value: quoted === undefined ? typed : unquoted(quoted, line) };
     // A quoted value may span several lines.
-    at = endOfLine(text, start + typed.length) + 1;
-    line += typed.split("\n").length;
+    at += head.length + typed.length;
+    line += typed.split("\n").length - 1;
   }
 }
 
@@ -46,58 +32,41 @@ function endOfLine(text: string, from: number): number {
   return newline === -1 ? text.length : newline;
 }
 
-function bareValue(afterEquals: string, line: number, warn: (text: string) => void): Value {
-  if (/^\s+#\S/.test(afterEquals)) warn(looksEmptied(line));
-  const typed = afterEquals.replace(/\s#.*/s, "").trim();
-  return { typed, value: typed };
-}
-
-function quotedValue(text: string, start: number, line: number): Value {
-  const quote = text.charAt(start);
-  const close = closingQuote(text, start);
-  if (close === null)
-    throw badLine(
-      line,
-      `opens a ${quote} that does not close at the end of the value, which must not contain that quote`,
-    );
-  const typed = text.slice(start, close + 1);
-  const looksLikePath = /^"[a-z]:\\|\\[^nrt"$]/i.test(typed);
-  if (quote === '"' && looksLikePath && /\\[nr]/.test(typed))
-    throw badLine(line, "has a \\n or \\r that may not mean a line break: put a path in single quotes");
-  try {
-    return { typed, value: parse(`value=${typed}`)["value"] ?? "" };
-  } catch {
-    // dotenv's regular expression overflows the stack at several million characters.
-    throw badLine(line, `has a quoted value of ${typed.length} characters, which is too long to read`);
-  }
-}
-
 /**
- * Finds the quote that closes the one at `start`. Only spaces or a comment may follow it on its line. That is normally
- * the first unescaped quote. But a Windows path may end in a backslash, as in "C:\dir\", so an escaped quote that ends
- * the opening line is preferred to an unescaped one on a later line.
+ * Returns the quoted value at `start`, with its quotes, or null. Only spaces or a comment may follow it on its line.
+ * An escaped quote may close it, since a Windows path may end in a backslash, as in "C:\dir\".
  */
-function closingQuote(text: string, start: number): number | null {
+function quotedAt(text: string, start: number): string | null {
   const quote = text.charAt(start);
+  if (!/["'`]/.test(quote)) return null;
   const lineEnd = endOfLine(text, start);
   const canClose = (at: number): boolean =>
     at !== -1 && COMMENT.test(text.slice(at + 1, endOfLine(text, at)));
   const first = text.indexOf(quote, start + 1);
-  let unescaped = first;
-  while (text[unescaped - 1] === "\\") unescaped = text.indexOf(quote, unescaped + 1);
-  if (unescaped < lineEnd && canClose(unescaped)) return unescaped;
-  if (first < lineEnd && canClose(first) && text[first + 1] !== "#") return first;
-  return canClose(unescaped) ? unescaped : null;
+  let close = first;
+  while (text[close - 1] === "\\") close = text.indexOf(quote, close + 1);
+  const endsPath = first < lineEnd && canClose(first) && text[first + 1] !== "#";
+  if (endsPath && (close > lineEnd || !canClose(close))) close = first;
+  return canClose(close) ? text.slice(start, close + 1) : null;
+}
+
+function unquoted(typed: string, line: number): string {
+  const value = typed.slice(1, -1);
+  if (!typed.startsWith('"')) return value;
+  const looksLikePath = /^"[a-z]:\\|\\[^nrt"$]/i.test(typed);
+  if (looksLikePath && /\\[nr]/.test(typed))
+    throw badLine(line, "has a \\n or \\r that may not mean a line break: put a path in single quotes");
+  return value.replaceAll("\\n", "\n").replaceAll("\\r", "\r");
 }
 
 /**
- * Dialects of .env disagree on `$`, `#` and backslash escapes, except in single quotes. Returns the first of these. In
- * a bare value, only the escapes of Java's properties count, since others are common in paths.
+ * Dialects of .env disagree on `$`, `#` and backslash escapes, except in single quotes. Returns the first of these, or
+ * a quote that encloses nothing. In a bare value, only Java's escapes count, since others are common in paths.
  */
-function doubtfulPartOf(typed: string): string | null {
-  if (typed.startsWith("'")) return null;
-  const doubtful = typed.startsWith('"')
+function doubtfulPartOf(typed: string, isQuoted: boolean): string | null {
+  if (isQuoted && typed.startsWith("'")) return null;
+  const doubtful = isQuoted
     ? /\$(?=[{a-z_])|\\["\\$t]/i
-    : /\$(?=[{a-z_])|#|\\(?:[:=]|u[\da-f]{4})/i;
+    : /^[\p{Quotation_Mark}`]|\$(?=[{a-z_])|#|\\(?:[:=]|u[\da-f]{4})/iu;
   return doubtful.exec(typed)?.[0] ?? null;
 }

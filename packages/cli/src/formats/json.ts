@@ -32,17 +32,11 @@ export function parseJson(text: string, firstLine = 1): Tree {
         const words = printParseErrorCode(code)
           .replaceAll(/\B[A-Z]/g, " $&")
           .toLowerCase();
-        const cause = commonMistake(text, at) ?? words;
+        const cause = at < text.length ? words : "it ends too early";
         throw badLine(firstLine + line, `is not JSON at column ${column + 1}: ${cause}`);
       },
     },
     { allowTrailingComma: true },
   );
   return roots[0] as Tree;
-}
-
-function commonMistake(text: string, at: number): string | null {
-  if (at >= text.length) return "it ends too early";
-  if (/['‘’“”„]/.test(text.charAt(at))) return 'text needs straight double quotes, "like this"';
-  return /^0\d/.test(text.slice(at - 1, at + 1)) ? "a number with a leading zero needs quotes" : null;
 }

@@ -41,12 +41,12 @@ export const tooDeep = (line: number): CliError => beyond(line, `${DEPTH_MAX} le
 
 /** Counts what is built from a file, so that aliases and long paths cannot fill the memory. */
 export class Extent {
-  values = 0;
-  bytes = 0;
+  #values = 0;
+  #bytes = 0;
 
-  add(line: number, bytes: number, values = 1): void {
-    if ((this.values += values) > VALUES_MAX) throw beyond(line, `${VALUES_MAX} values`);
-    if ((this.bytes += bytes) > BYTES_MAX) throw beyond(line, `${BYTES_MAX >> 20} MiB of keys and values`);
+  add(line: number, bytes: number): void {
+    if ((this.#values += 1) > VALUES_MAX) throw beyond(line, `${VALUES_MAX} values`);
+    if ((this.#bytes += bytes) > BYTES_MAX) throw beyond(line, `${BYTES_MAX >> 20} MiB of keys and values`);
   }
 }
 

@@ -1,5 +1,5 @@
-import { Composer, Lexer, LineCounter, Parser, isAlias, isMap, isScalar } from "yaml";
-import type { Alias, CST, ParsedNode, Scalar, YAMLMap } from "yaml";
+import { LineCounter, isAlias, isMap, isScalar, parseAllDocuments } from "yaml";
+import type { Alias, ParsedNode, Scalar, YAMLMap } from "yaml";
 import {
   DEPTH_MAX,
   Extent,
@@ -12,7 +12,6 @@ import {
 } from "./tree.js";
 import type { Tree } from "./tree.js";
 
-const NO_BREAK_SPACE_MESSAGE = "has a no-break space, as if copied from a page: type a plain one";
 const TAG_MESSAGE =
   "has a tag that raftkv cannot resolve: write the value itself, in quotes if it begins with !";
 const BOOLEAN = /^(?:True|TRUE|False|FALSE)$/;
@@ -31,17 +30,15 @@ export function parseYaml(text: string, warn: (text: string) => void, document: 
   const lineAt = (at: number): number => lines.linePos(at).line;
   const documents: { line: number; contents: ParsedNode }[] = [];
   // The library's own search for repeated keys takes quadratic time.
-  const composer = new Composer({ schema: "failsafe", uniqueKeys: false });
-  for (const { contents, errors } of composer.compose(tokensOf(text, lines), true, text.length)) {
+  const options = { schema: "failsafe", uniqueKeys: false, lineCounter: lines, prettyErrors: false };
+  for (const { contents, errors } of parseAllDocuments(text, options)) {
     const [error] = errors;
     if (error !== undefined) {
-      if (error.code === "TAG_RESOLVE_FAILED") throw badLine(lineAt(error.pos[0]), TAG_MESSAGE);
-      const hasNoBreakSpace = text.slice(...error.pos).includes("\u00a0");
+      const line = lineAt(error.pos[0]);
+      if (error.code === "RESOURCE_EXHAUSTION") throw tooDeep(line);
+      if (error.code === "TAG_RESOLVE_FAILED") throw badLine(line, TAG_MESSAGE);
       // The library's message may go on with a part of the value.
-      const what = hasNoBreakSpace
-        ? NO_BREAK_SPACE_MESSAGE
-        : `is not YAML: ${error.message.split(/: | \\/)[0]}`;
-      throw badLine(lineAt(error.pos[0]), what);
+      throw badLine(line, `is not YAML: ${error.message.split(/: | \\/)[0]}`);
     }
     if (contents === null || (isScalar(contents) && contents.source === "")) continue;
     documents.push({ line: lineAt(contents.range[0]), contents });
@@ -49,18 +46,6 @@ export function parseYaml(text: string, warn: (text: string) => void, document: 
   const root = chosenDocument(documents, document);
   if (root === undefined) return { kind: "object", line: 1, members: new Map() };
   return new Converter(lineAt, warn).tree(root.contents, root.line, 1);
-}
-
-/** Drives the parser token by token, so that a file of brackets is refused at once. */
-function* tokensOf(text: string, lines: LineCounter): Generator<CST.Token> {
-  const parser = new Parser(lines.addNewLine);
-  lines.addNewLine(0);
-  for (const lexeme of new Lexer().lex(text)) {
-    yield* parser.next(lexeme);
-    // The stack also holds the document and a scalar.
-    if (parser.stack.length > DEPTH_MAX + 2) throw tooDeep(lines.lineStarts.length);
-  }
-  yield* parser.end();
 }
 
 function untypedScalar(text: string, line: number): Tree {
@@ -77,10 +62,7 @@ class Converter {
   readonly #warn: (text: string) => void;
   /** Counts the bytes and values converted so far, and enforces their limits. */
   readonly #extent = new Extent();
-  /** Each anchor's tree and size. An alias shares the tree, but counts towards the limits like a copy. */
-  readonly #anchors = new Map<string, { tree: Tree; bytes: number; values: number; height: number }>();
-  /** The greatest depth reached within the node that is being converted. */
-  #deepest = 0;
+  readonly #anchors = new Map<string, Tree>();
 
   constructor(lineAt: (at: number) => number, warn: (text: string) => void) {
     this.#warn = warn;
@@ -91,32 +73,34 @@ class Converter {
     if (node === null) return { kind: "string", line, text: "", json: "null" };
     if (isAlias(node)) return this.#resolve(node, line, depth);
     if (!PLAIN_TAG.test(node.tag ?? "!")) throw badLine(line, TAG_MESSAGE);
-    // An anchor needs this node's size and height, which are measured as the growth of the counters.
-    const extent = this.#extent;
-    const before = { bytes: extent.bytes, values: extent.values, deepest: this.#deepest };
-    this.#deepest = depth;
-    extent.add(line, isScalar(node) ? node.source.length : 0);
+    this.#count(line, isScalar(node) ? node.source : "", depth);
     const tree = this.#convert(node, line, depth);
-    const size = {
-      bytes: extent.bytes - before.bytes,
-      values: extent.values - before.values,
-      height: this.#deepest - depth,
-    };
-    if (node.anchor !== undefined) this.#anchors.set(node.anchor, { tree, ...size });
-    this.#recordDepth(line, before.deepest);
+    if (node.anchor !== undefined) this.#anchors.set(node.anchor, tree);
     return tree;
   }
 
   #resolve(alias: Alias.Parsed, line: number, depth: number): Tree {
-    const anchor = this.#anchors.get(alias.source);
-    if (anchor === undefined)
+    const tree = this.#anchors.get(alias.source);
+    if (tree === undefined)
       throw badLine(
         line,
         "has an alias without a whole anchor before it: put text that begins with * in quotes",
       );
-    this.#extent.add(line, anchor.bytes, anchor.values);
-    this.#recordDepth(line, depth + anchor.height);
-    return { ...anchor.tree, line };
+    this.#countCopy(tree, line, depth);
+    return { ...tree, line };
+  }
+
+  #count(line: number, text: string, depth: number): void {
+    this.#extent.add(line, text.length);
+    if (depth > DEPTH_MAX + 1) throw tooDeep(line);
+  }
+
+  /** An alias shares its anchor's tree, but counts towards the limits like a copy. */
+  #countCopy(tree: Tree, line: number, depth: number, name = ""): void {
+    this.#count(line, "text" in tree ? name + tree.text : name, depth);
+    if (tree.kind === "list") for (const item of tree.items) this.#countCopy(item, line, depth + 1);
+    if (tree.kind === "object")
+      for (const [inner, member] of tree.members) this.#countCopy(member, line, depth + 1, inner);
   }
 
   #convert(node: Exclude<ParsedNode, Alias.Parsed>, line: number, depth: number): Tree {
@@ -132,16 +116,14 @@ class Converter {
     if (node.type !== "PLAIN") return { kind: "string", line, text };
     // YAML takes a no-break space for a letter, so one in place of a space would silently change the paths.
     if (/^(?:-|\w[\w.-]*:)?\u00a0/.test(text))
-      throw badLine(this.#lineAt(node.range[0]), NO_BREAK_SPACE_MESSAGE);
+      throw badLine(
+        this.#lineAt(node.range[0]),
+        "has a no-break space, as if copied from a page: type a plain one",
+      );
     // An unquoted value that begins with & or # is read as an anchor or a comment, which leaves the value empty.
     const mayHaveLostValue = node.anchor !== undefined || /^\S/.test(node.comment ?? "");
     if (text === "" && mayHaveLostValue) this.#warn(looksEmptied(line));
     return node.tag === undefined ? untypedScalar(text, line) : { kind: "string", line, text };
-  }
-
-  #recordDepth(line: number, depth: number): void {
-    this.#deepest = Math.max(this.#deepest, depth);
-    if (this.#deepest > DEPTH_MAX + 1) throw tooDeep(line);
   }
 
   #members({ items }: YAMLMap.Parsed, depth: number): Map<string, Tree> {

@@ -1,5 +1,6 @@
 import { gzipSync } from "node:zlib";
 import { expect } from "chai";
+import { parse } from "dotenv";
 import { commandsOnOneNode } from "../support/one-node-commands.js";
 
 const LONG = "12345678901234567890";
@@ -47,8 +48,6 @@ const SAMPLES: Record<string, readonly [text: string, keys: Record<string, strin
 /** The ways in which editors and shells encode the same text. */
 const SAVED: Record<string, (text: string) => Buffer> = {
   Notepad: (text) => Buffer.from(`\uFEFF${text.replaceAll("\n", "\r\n")}`),
-  PowerShell: (text) => Buffer.from(`\uFEFF${text.replaceAll("\n", "\r\n")}`, "utf16le"),
-  "big-endian": (text) => Buffer.from(`\uFEFF${text}`, "utf16le").swap16(),
   "CR alone, unended": (text) => Buffer.from(text.trimEnd().replaceAll("\n", "\r")),
   gzip: (text) => gzipSync(text),
 };
@@ -59,14 +58,14 @@ const chain = (count: number, make: (before: string) => string): string =>
 /** Files that must be refused. "secret" marks a value that the error message must not quote. */
 const BAD: readonly (readonly [format: string, text: string, cause: RegExp])[] = [
   ["env", 'A="1\n2"\nsecret\n', /line 3 is not NAME=value/],
-  ["env", 'A=1\nB="secret\nC="x"\n', /line 2 opens a "/],
   ["env", "A=1\nB=secret\xfc\n", /line 2 is not UTF-8/],
+  ["env", "A\0=\u00001\0", /line 1 is not UTF-8/],
   ["env", 'A="C:\\new"', /line 1 .*single quotes/],
   ["yaml", "a:\n\xc2\xa0\xc2\xa0b: 1", /line 2 has a no-break space/],
   ["lines", '[{"key":"a","flags":0,"value":"bm8="}]', /base64.*--format consul/],
   ["env", "# nothing\n", /holds no keys/],
-  ["env", "a: secret\n", /line 1 .*--format yaml/],
-  ["json", '{"a":1,\n"b":01}', /line 2 .*leading zero/],
+  ["env", "a:\n  b: secret\n", /line 1 .*--format yaml/],
+  ["json", '{"a":1,\n"b":01}', /line 2 is not JSON at column 6/],
   ["json", '{"a":1,\n"b":"secret"', /line 2 .*ends too early/],
   ["json", '{"a":{"b":1},\n"a":{"c":2}}', /line 2 repeats the name "a" of line 1/],
   ["json", '{"a":{"b":1},\n"a/b":2}', /line 2 repeats the key/],
@@ -149,6 +148,22 @@ describe("raftkv import --format", () => {
     const { err, out } = await run(["import", "--format", format, "--dry-run"], { input: Buffer.from(text) });
     return { keys: keysIn(String(out)), warnings: err.match(/(?<=^warning: line )\d+/gm) ?? [] };
   };
+
+  it("reads from a .env file what dotenv reads", async () => {
+    const text = [
+      'JSON="{"beta":true,"regions":["eu"]}" # why',
+      "APOSTROPHE='it's'",
+      'TWO="a" and "b"',
+      "COLON: x",
+      "CURLY=“x”",
+      String.raw`DIR="C:\dir\"`,
+      'OPEN="x',
+      'LINES="a',
+      'b"',
+    ].join("\n");
+    expect(await dryRun("env", text)).to.deep.equal({ keys: parse(text), warnings: ["5", "6", "7"] });
+    expect((await dryRun("env", 'A="{"color":"#fff"}"')).keys).to.deep.equal({ A: '{"color":"#fff"}' });
+  });
 
   it("gives YAML's booleans and nulls in a list their JSON, and warns of words that readers disagree on", async () => {
     const text = "top: &no False\nl:\n- [TRUE, *no, ~, 'False', !!str ~, !!int '5']\n- a:\n- 0755\n- off\n";
