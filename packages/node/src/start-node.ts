@@ -1,7 +1,6 @@
 import { join } from "node:path";
 import { LogWriter } from "raft-ts";
 import { loadAddon } from "raft-ts/internal/crc";
-import { warningsAboutName } from "./settings/given-path.js";
 import { demandMounted, markMounts } from "./data-dir/mount-marker.js";
 import { withDrill } from "./data-dir/drill.js";
 import { unrecordedDrillPort } from "./recovery/drill-port.js";
@@ -114,9 +113,5 @@ function prepareDirectory(options: NodeOptions): readonly string[] {
   // `markerWarnings` say that the node would start empty if its disk were missing. That can happen only with --init or
   // --join, so they are left out for "resume". With --auto, starting empty is intended.
   const mayStartEmpty = start !== "resume" && auto !== true;
-  return [
-    ...warningsAboutRestored(options),
-    ...warningsAboutName(dataDir),
-    ...(mayStartEmpty ? markerWarnings : []),
-  ];
+  return [...warningsAboutRestored(options), ...(mayStartEmpty ? markerWarnings : [])];
 }

@@ -79,7 +79,7 @@ function pemOf(
   if (path.includes("-----BEGIN "))
     throw usageError(`${setting} must be the name of a file, not its contents`);
   const mustBe = `${setting} is "${path}", but must be`;
-  const file = fileArgument({ cwd, env }, setting, path);
+  const file = fileArgument({ cwd }, setting, path);
   let pem: Buffer;
   try {
     pem = readFileSync(file);

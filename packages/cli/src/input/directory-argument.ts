@@ -3,7 +3,7 @@ import { unescapeText } from "./arguments.js";
 import type { Context } from "../base/context.js";
 import { usageError } from "../base/errors.js";
 
-type World = Pick<Context, "cwd" | "env">;
+type World = Pick<Context, "cwd">;
 
 /** Resolves a directory argument. An empty one is rejected, so an unset `"$DIR"` never means the working directory. */
 export function directoryArgument(world: World, name: string, escaped: string): string {

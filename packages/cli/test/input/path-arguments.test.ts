@@ -33,9 +33,9 @@ describe("paths on the command line", () => {
   for (const line of [...WITH_DIRECTORY, ...WITH_FILE]) {
     it(`${line} refuses a path with a literal quote, tilde or CR, and creates nothing`, async () => {
       for (const [path, named] of [
-        ['"/srv/data"', 'a quote (")'],
-        ["~/data", "a tilde (~)"],
-        ["base\r/data", "a carriage return (\\r)"],
+        ['"/srv/data"', `has '"'`],
+        ["~/data", "has '~'"],
+        ["base\r/data", "has '\\r'"],
       ] as const) {
         const { code, err } = await run(line, path);
         expect(err).to.contain(named);

@@ -3,7 +3,6 @@ import { join } from "node:path";
 import { fileSystemSpace } from "@raftkv/store";
 import { Destination } from "../backup/destination.js";
 import { openConfigFile } from "../settings/config-file.js";
-import { warningsAboutName } from "../settings/given-path.js";
 import { checkPlatform } from "../base/platform.js";
 import { demandMounted } from "../data-dir/mount-marker.js";
 import type { FileSystemSpace } from "../data-dir/disk-space.js";
@@ -91,7 +90,6 @@ export async function checkStart(
       : [
           `${options.clusterFile} shows that this node has had a cluster, so it waits for that one and forms none`,
         ]),
-    ...warningsAboutName(options.dataDir),
     ...(await Promise.all(disks.map((path) => spaceWarnings(options, path, statfsOf)))).flat(),
     ...(await addressWarnings(options.listenClient)),
     ...(await addressWarnings(options.listenPeer)),

@@ -18,7 +18,7 @@ export function keyIdOf(key: Buffer): string {
 }
 
 /** Returns the absolute path of a key file. A key that was given in its place is not echoed. */
-export function keyFileOf(given: Given, around: Surroundings): string {
+export function keyFileOf(given: Given, around: Surroundings = {}): string {
   if (
     given.text
       .trim()

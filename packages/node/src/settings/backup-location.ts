@@ -27,7 +27,7 @@ export const REGION = /^[a-z\d][a-z\d_-]*$/i;
  * their locations, so all spellings of one give the same text.
  * @throws {ConfigurationError} if it is neither. A refused URL is not echoed, because it may hold a secret.
  */
-export function locationOf(given: Given, around: Surroundings): string {
+export function locationOf(given: Given, around: Surroundings = {}): string {
   // Env files and YAML may leave the quotes that a shell needs around `?` and `&`.
   const text = given.text.trim().replace(/^(["'])(.*)\1$/, "$2");
   if (/^s3:/i.test(text)) return urlOf(s3AddressOf(text, given.setting));

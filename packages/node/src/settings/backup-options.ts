@@ -21,8 +21,7 @@ export function readBackupOptions(
     if (keyFile === null || keyFile.setting.startsWith("RAFTKV_")) return {};
     throw new ConfigurationError(flagOf("backupTo"), null, `without it, ${keyFile.setting} backs nothing up`);
   }
-  const around = { env: settings.environment };
-  const backupTo = locationOf(location, around);
+  const backupTo = locationOf(location);
   if (`${backupTo}/`.startsWith(`${dataDir}/`))
     throw new ConfigurationError(
       location.setting,
@@ -30,12 +29,12 @@ export function readBackupOptions(
       "outside the data directory, and on other disks",
     );
   if (keyFile === null) throw new ConfigurationError(flagOf("backupKeyFile"), null, KEY_FILE_ALLOWED);
-  const backupKeyFile = keyFileOf(keyFile, around);
+  const backupKeyFile = keyFileOf(keyFile);
   const [key] = readBackupKeys(backupKeyFile, keyFile.setting);
   // The variable may have been set only for the backup commands. If it overrides the settings file with another key,
   // refuse to start, or the node might encrypt with a key that nobody has kept.
   const overridden = keyFile.setting.startsWith("RAFTKV_") ? settings.inFile("backupKeyFile") : null;
-  const ownFile = overridden === null ? null : keyFileOf(overridden, around);
+  const ownFile = overridden === null ? null : keyFileOf(overridden);
   if (ownFile !== null && existsSync(ownFile) && !readBackupKeys(ownFile)[0].equals(key))
     throw new ConfigurationError(
       keyFile.setting,

@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname } from "node:path";
+import { nearestName } from "@raftkv/protocol/options";
 import type * as Yaml from "yaml";
 import type { LineCounter, Pair, YAMLMap } from "yaml";
 import { filePath } from "./given-path.js";
@@ -13,8 +14,6 @@ const require = createRequire(import.meta.url);
 /** The YAML parser is loaded lazily, which saves 30 ms when a node starts without a config file. */
 const yaml = (): typeof Yaml => require("yaml") as typeof Yaml;
 
-/** The largest edit distance at which an unknown key is treated as a typo. */
-const TYPO_MAX = 3;
 const FILE_BYTES_MAX = 1024 * 1024;
 /** A path may start with this placeholder for the file's own directory, as in tsconfig.json. */
 const CONFIG_DIR = /^\$\{configDir\}(?=\/|$)/;
@@ -37,11 +36,7 @@ export class ConfigFile {
     if (problem !== undefined) {
       // Only the first line describes the problem. The others are a source excerpt.
       const what = problem.message.split("\n", 1)[0]?.replace(/:$/, "") ?? problem.code;
-      throw new ConfigurationError(
-        flag,
-        path,
-        `one map in YAML, as in "tick-ms: 10": ${what}${oddSpaceIn(text)}`,
-      );
+      throw new ConfigurationError(flag, path, `one map in YAML, as in "tick-ms: 10": ${what}`);
     }
     const { contents } = document;
     if (contents === null || (yaml().isScalar(contents) && contents.value === null)) return;
@@ -83,12 +78,6 @@ function readText(flag: string, path: string): string {
   return bytes.toString(isUtf16 ? "utf16le" : "utf8").replaceAll(/\r\n?/g, "\n");
 }
 
-/** Returns a hint if the text has a no-break space, which YAML does not treat as whitespace. */
-function oddSpaceIn(text: string): string {
-  const line = text.split("\n").findIndex((content) => content.includes("\u00a0")) + 1;
-  return line === 0 ? "" : `; line ${line} has a no-break space (U+00A0)`;
-}
-
 /** Returns a value's source text, so that `0x10` and `1e3` are rejected just as they would be in a flag. */
 function textOf(setting: string, option: string, value: unknown): string {
   if (option === "initialCluster" && yaml().isSeq(value)) {
@@ -112,29 +101,9 @@ function shown(value: unknown): string {
 /** Lists the valid keys for an error message, starting with the likely intended key. */
 function allowedKeys(name: string): string {
   const keys = [...OPTION_OF_KEY.keys()];
-  const asKey = name.replace(/^-+/, "").replaceAll("_", "-");
-  const likelyKey = OPTION_OF_KEY.has(keyOf(asKey)) ? keyOf(asKey) : nearest(asKey.toLowerCase(), keys);
+  const likelyKey = nearestName(name, keys);
   const guess = likelyKey === null ? "" : `${likelyKey}, or another `;
-  return `${guess}one of ${[...keys].sort().join(", ")}`;
-}
-
-function nearest(name: string, keys: readonly string[]): string | null {
-  const [best] = keys.map((key) => ({ key, far: distance(name, key) })).sort((a, b) => a.far - b.far);
-  return best !== undefined && best.far <= TYPO_MAX ? best.key : null;
-}
-
-/** Returns the Levenshtein distance. */
-function distance(a: string, b: string): number {
-  let row = Array.from({ length: b.length + 1 }, (_, at) => at);
-  for (let i = 1; i <= a.length; i += 1) {
-    const next = [i];
-    for (let j = 1; j <= b.length; j += 1) {
-      const substitutionCost = (row[j - 1] ?? 0) + (a[i - 1] === b[j - 1] ? 0 : 1);
-      next.push(Math.min(substitutionCost, (row[j] ?? 0) + 1, (next[j - 1] ?? 0) + 1));
-    }
-    row = next;
-  }
-  return row[b.length] ?? 0;
+  return `${guess}one of ${keys.sort().join(", ")}`;
 }
 
 /** Returns the text of a settings file with new values, and with its comments. An undefined value removes its key. */

@@ -89,7 +89,7 @@ function parseConsole(text: string): "off" | "read-only" | "on" | null {
 function readDataDir(settings: Settings): string {
   const given = settings.given("dataDir");
   if (given === null) throw new ConfigurationError(flagOf("dataDir"), null, "a directory");
-  return directoryPath(given, { env: settings.environment });
+  return directoryPath(given);
 }
 
 function readKnobs(settings: Settings): KnobValues {
@@ -298,7 +298,7 @@ export function readNodeOptions(settings: Settings): NodeOptions {
   return {
     name,
     dataDir,
-    ...(clusterFile === null ? {} : { clusterFile: filePath(clusterFile, { env: settings.environment }) }),
+    ...(clusterFile === null ? {} : { clusterFile: filePath(clusterFile) }),
     ...formation,
     ...addresses,
     ...tls,

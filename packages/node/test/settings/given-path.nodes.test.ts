@@ -3,8 +3,7 @@
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { planCluster } from "@raftkv/kit/cluster";
-import { ConfigurationError, checkStart, formatHostPort, parseNodeOptions, startNode } from "@raftkv/node";
+import { ConfigurationError, parseNodeOptions } from "@raftkv/node";
 import { expect } from "chai";
 import { pemFile } from "@raftkv/kit";
 import { directoryPath } from "../../dist/settings/given-path.js";
@@ -19,7 +18,7 @@ describe("a path in a setting", () => {
   afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
   function read(text: string): string {
-    return directoryPath({ setting: "--data-dir", text }, { cwd: folder, env: { HOME: folder } });
+    return directoryPath({ setting: "--data-dir", text }, { cwd: folder });
   }
 
   function putNodeInto(text: string): string {
@@ -29,33 +28,25 @@ describe("a path in a setting", () => {
     return path;
   }
 
-  /** Each row has a suspicious path, and the words with which the error names its flaw. */
-  const odd: readonly (readonly [string, string])[] = [
-    ['"/srv/data"', 'a quote (") at its start'],
-    ["'/srv/data'", "a quote (') at its start"],
-    ["“/srv/data”", "a quote (“) at its start"],
-    ['data"', 'a quote (")'],
-    [" /srv/data", "a space at its start"],
-    ["\ufeff/srv/data", "a byte-order mark (U+FEFF) at its start"],
-    ["~/data", "a tilde (~)"],
-    ["$HOME/data", "a variable ($HOME)"],
-    ["data/${NAME}", "a variable (${NAME})"],
-    ["data/%i", "a placeholder (%i)"],
-    ["file:///srv/data", "the start of a URL (file:///)"],
-    ["base\r/n1", "a carriage return (\\r)"],
-    ["base /n1", "a space at the end of a name"],
-    ["data\u200b", "the character U+200B"],
-    ["da\u001b[2Jta", "the character U+001B"],
-    ["data # the fast disk", "a comment (#)"],
+  const mistaken = [
+    '"/srv/data"',
+    "'/srv/data'",
+    "“/srv/data”",
+    " /srv/data",
+    "\ufeff/srv/data",
+    "~/data",
+    "$HOME/data",
+    "file:///srv/data",
+    "base\r/n1",
   ];
-  for (const [text, named] of odd) {
-    it(`is refused for ${named}, unless a node's data exists under that literal name`, () => {
+  for (const text of mistaken) {
+    it(`is refused as ${encodeURI(text)}, and data under that literal name must be moved first (R25)`, () => {
       expect(() => read(text))
-        .to.throw(ConfigurationError, named)
+        .to.throw(ConfigurationError, "no shell removes or replaces")
         .with.property("message")
         .that.does.not.match(/[\p{Cc}\p{Cf}]/u);
-      const path = putNodeInto(text);
-      expect(read(text)).to.equal(path);
+      putNodeInto(text);
+      expect(() => read(text)).to.throw(ConfigurationError, `first move "${folder}`);
     });
   }
 
@@ -64,16 +55,9 @@ describe("a path in a setting", () => {
       expect(read(text)).to.equal(resolve(folder, text));
   });
 
-  it("is accepted with a dollar sign inside a word, unless that looks like a variable", () => {
-    for (const text of ["my$data", "ca$h/n1", "Prüf$tand"])
-      expect(read(text)).to.equal(resolve(folder, text));
-    for (const text of ["n$ID", "n${id}", "raftkv-$name", "data/$name"])
-      expect(() => read(text), text).to.throw(ConfigurationError, "a variable");
-  });
-
-  it("is accepted literally once its directory exists, as the error advises", () => {
-    for (const text of ["Team #blue", "data/$RECYCLE", "%d/n1"]) {
-      expect(() => read(text), text).to.throw(ConfigurationError, "make the directory first");
+  it("is accepted with a variable, a quote or a comment only once its directory exists", () => {
+    for (const text of ["Team #blue", "data/$RECYCLE", "n${id}", 'data"']) {
+      expect(() => read(text), text).to.throw(ConfigurationError, "no shell removes or replaces");
       mkdirSync(join(folder, text), { recursive: true });
       expect(read(text)).to.equal(join(folder, text));
     }
@@ -88,37 +72,16 @@ describe("a path in a setting", () => {
     for (const end of ["\r", " ", "\t", " \r\n"]) {
       expect(read(`data${end}`)).to.equal(join(folder, "data"));
       mkdirSync(join(folder, `data${end}`));
-      expect(() => read(`data${end}`)).to.throw(ConfigurationError, "this one ends with a");
-      expect(read(`other${end}`)).to.equal(join(folder, "other"));
-      const path = putNodeInto(`data${end}`);
-      expect(read(`data${end}`)).to.equal(path);
-      rmSync(path, { recursive: true });
-    }
-  });
-
-  it("is refused after a correction while the data is still under the misspelled path (R25)", () => {
-    const spellings = ["*\r", "* ", '"*"', "'*'", "file://*"].map(
-      (form) => (path: string) => form.replace("*", path),
-    );
-    const belowHome = ["~", "$HOME", "${HOME}"].map(
-      (home) => (path: string) => home + path.slice(folder.length),
-    );
-    const inTheMiddle = (path: string): string => path.replace(/\/n1$/, "\r/n1");
-    for (const [at, spell] of [...spellings, ...belowHome, inTheMiddle].entries()) {
-      const meant = join(folder, `base${at}`, "n1");
-      putNodeInto(spell(meant));
-      expect(() => read(meant), spell(meant)).to.throw(ConfigurationError, "holds data. Move that there");
-      putNodeInto(meant);
-      expect(read(meant)).to.equal(meant);
+      expect(() => read(`data${end}`)).to.throw(ConfigurationError, "first move");
     }
   });
 
   it("is checked in variables and in the configuration file, for every setting that is a path", () => {
     const config = join(folder, "n1.yaml");
     writeFileSync(config, "data-dir: ~/data\n");
-    expect(() => parseNodeOptions({ ...NODE, config }, {})).to.throw(/n1.yaml:1: data-dir .* a tilde/);
+    expect(() => parseNodeOptions({ ...NODE, config }, {})).to.throw(/n1.yaml:1: data-dir .* has '~'/);
     expect(() => parseNodeOptions(NODE, { RAFTKV_CONFIG: `"${config}"` })).to.throw(
-      /RAFTKV_CONFIG .* a quote/,
+      /RAFTKV_CONFIG .* has '"'/,
     );
     const files = {
       RAFTKV_CONFIG: config,
@@ -136,7 +99,7 @@ describe("a path in a setting", () => {
     expect(parseNodeOptions(raw, fromWindows)).to.deep.equal(parseNodeOptions(raw, env));
     for (const [name, path] of Object.entries(files))
       expect(() => parseNodeOptions(raw, { ...env, [name]: `'${path}'` })).to.throw(
-        new RegExp(`^${name} .* a quote`),
+        new RegExp(`^${name} .* no shell`),
       );
   });
 
@@ -151,20 +114,5 @@ describe("a path in a setting", () => {
     }
     writeFileSync(config, text, "latin1");
     expect(() => parseNodeOptions({ ...NODE, config }, {})).to.throw("a byte that is no UTF-8");
-    writeFileSync(config, text.replace(": ", ":\u00a0"));
-    expect(() => parseNodeOptions({ ...NODE, config }, {})).to.throw("line 2 has a no-break space");
-  });
-
-  it("still opens a node that was created under a suspicious name, with a warning", async () => {
-    const nodes = await planCluster({ nodes: 1 });
-    const options = { ...nodes.option("n1"), dataDir: join(folder, "data\r") };
-    const node = await startNode(options);
-    await node.close();
-    const listenClient = formatHostPort(options.listenClient);
-    const raw = { name: "n1", listenClient, listenPeer: formatHostPort(options.listenPeer) };
-    const report = await checkStart(raw, { RAFTKV_DATA_DIR: options.dataDir });
-    expect(report.options.dataDir).to.equal(options.dataDir);
-    expect(report.resumes).to.equal(true);
-    expect(report.remarks.join()).to.contain('data\\r", has a carriage return');
   });
 });
