@@ -1,4 +1,4 @@
-import { join } from "node:path";
+import { etcdArguments } from "@raftkv/kit/harness/etcd-processes";
 import { freePorts } from "@raftkv/node";
 import type { LoaderCommand } from "../loader/process.js";
 import type { Job } from "../loader/protocol.js";
@@ -67,33 +67,19 @@ async function startEtcd(
   const members = Array.from({ length: nodes }, (_, index) => ({
     name: `e${index + 1}`,
     client: `127.0.0.1:${ports[2 * index]}`,
-    peer: `http://127.0.0.1:${ports[2 * index + 1]}`,
+    peer: `127.0.0.1:${ports[2 * index + 1]}`,
   }));
   const servers = new Servers(directory);
-  for (const { name, client, peer } of members) {
-    const settings = {
-      name,
-      "data-dir": join(directory, name),
-      "listen-client-urls": `http://${client}`,
-      "advertise-client-urls": `http://${client}`,
-      "listen-peer-urls": peer,
-      "initial-advertise-peer-urls": peer,
-      "initial-cluster": members.map((member) => `${member.name}=${member.peer}`).join(","),
-      "initial-cluster-state": "new",
-      "quota-backend-bytes": String(QUOTA_BYTES),
-      ...(historySeconds === undefined ? {} : { "auto-compaction-retention": `${historySeconds}s` }),
-      ...(electionTimeoutMs === undefined
-        ? {}
-        : { "election-timeout": electionTimeoutMs, "heartbeat-interval": electionTimeoutMs / 10 }),
-      logger: "zap",
-      "log-level": "error",
-    };
-    servers.start(
-      name,
-      program,
-      Object.entries(settings).map(([key, value]) => `--${key}=${value}`),
-    );
-  }
+  const settings = {
+    "quota-backend-bytes": String(QUOTA_BYTES),
+    ...(historySeconds === undefined ? {} : { "auto-compaction-retention": `${historySeconds}s` }),
+    ...(electionTimeoutMs === undefined
+      ? {}
+      : { "election-timeout": `${electionTimeoutMs}`, "heartbeat-interval": `${electionTimeoutMs / 10}` }),
+    "log-level": "error",
+  };
+  for (const member of members)
+    servers.start(member.name, program, etcdArguments(member, members, directory, settings));
   const addressOf = (name: string): string => {
     const member = members.find((candidate) => candidate.name === name);
     if (member === undefined) throw new SideError(`there is no member ${name}`);

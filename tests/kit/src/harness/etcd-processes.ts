@@ -20,6 +20,24 @@ export function versionOf(program: string, argument = "--version"): string {
 
 type Flags = Readonly<Record<string, string>>;
 
+type Member = Readonly<Record<"name" | "client" | "peer", string>>;
+
+/** Returns the arguments that start a member of a new cluster, with its data in a folder of `directory`. */
+export function etcdArguments({ client, name, peer }: Member, members: readonly Member[], directory: string, more: Flags): string[] {
+  const settings = {
+    name,
+    "data-dir": join(directory, name),
+    "listen-client-urls": `http://${client}`,
+    "advertise-client-urls": `http://${client}`,
+    "listen-peer-urls": `http://${peer}`,
+    "initial-advertise-peer-urls": `http://${peer}`,
+    "initial-cluster": members.map((member) => `${member.name}=http://${member.peer}`).join(","),
+    logger: "zap",
+    ...more,
+  };
+  return Object.entries(settings).map(([flag, value]) => `--${flag}=${value}`);
+}
+
 /** A real etcd cluster on loopback, with members n1, n2 and so on. It is killed when this process exits. */
 export class EtcdProcesses {
   readonly endpoints: readonly string[];
@@ -35,20 +53,9 @@ export class EtcdProcesses {
     const addresses = ports.map((port) => `127.0.0.1:${port}`);
     this.endpoints = addresses.slice(0, ports.length / 2);
     this.peers = addresses.slice(ports.length / 2);
-    this.#processes = this.peers.map((peer, at) => {
-      const settings = {
-        name: `n${at + 1}`,
-        "data-dir": join(this.#directory, `n${at + 1}`),
-        "listen-client-urls": `http://${this.endpoints[at]}`,
-        "advertise-client-urls": `http://${this.endpoints[at]}`,
-        "listen-peer-urls": `http://${peer}`,
-        "initial-advertise-peer-urls": `http://${peer}`,
-        "initial-cluster": this.peers.map((one, index) => `n${index + 1}=http://${one}`).join(","),
-        logger: "zap",
-        "log-level": "fatal",
-        ...more,
-      };
-      const args = Object.entries(settings).map(([name, value]) => `--${name}=${value}`);
+    const members = this.peers.map((peer, at) => ({ name: `n${at + 1}`, client: addresses[at] ?? "", peer }));
+    this.#processes = members.map((member) => {
+      const args = etcdArguments(member, members, this.#directory, { "log-level": "fatal", ...more });
       return spawn(program, args, { stdio: ["ignore", "ignore", "inherit"] });
     });
   }
