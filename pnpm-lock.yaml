@@ -237,6 +237,9 @@ importers:
       '@peculiar/x509':
         specifier: ^3.1.0
         version: 3.1.0(@peculiar/asn1-schema@3.1.1(asn1js@4.1.0))(asn1js@4.1.0)
+      '@raftkv/base':
+        specifier: workspace:*
+        version: link:../base
       '@raftkv/client':
         specifier: workspace:*
         version: link:../client

@@ -1,3 +1,5 @@
 export * from "./bytes.js";
 export * from "./key-range.js";
+export * from "./sizes.js";
+export * from "./text.js";
 export * from "./varint.js";

@@ -4,6 +4,7 @@ export { parsePosition, resumeOf } from "./consumer/position.js";
 export { KeyValue } from "./model/key-value.js";
 export { compare, del, put } from "./model/operations.js";
 export type { Operation } from "./model/operations.js";
+export { inexactNumbersIn } from "./model/inexact-numbers.js";
 export { toByteCount } from "./model/stream-options.js";
 export { JOB_DEFAULTS, jobWrites } from "./queue/adding.js";
 export { Claims } from "./queue/claims.js";

@@ -44,7 +44,7 @@ interface Lines {
 /** Returns the lines of an export. Text of no known kind is read as one, so that the error names the bad line. */
 async function exportLinesOf(input: NamedInput, warn: (text: string) => void): Promise<Lines> {
   const { chunks, kind, name } = input;
-  if (kind === null || kind.id === "export" || kind.id === "text") return { lines: chunks };
+  if (kind === null || kind.id === "export") return { lines: chunks };
   if (kind.id === "etcd-json") return exportOfEtcdJson(input, warn);
   throw usageError(`${name} is ${kind.says}`, "BAD_INPUT");
 }
@@ -106,11 +106,6 @@ function refuseConflictingOptions(argv: ImportArguments): void {
     throw usageError("--format and --from-etcd cannot be used together");
 }
 
-/** Input of no recognized format may be a configuration file for which the user forgot --format. */
-function isUnrecognized({ kind }: NamedInput): boolean {
-  return kind === null || kind.id === "text" || kind.id === "binary";
-}
-
 async function run(context: Context, argv: ImportArguments): Promise<ExitCode> {
   refuseConflictingOptions(argv);
   if (wantsEtcd(argv)) return (await import("../migration/import-command.js")).importFromEtcd(context, argv);
@@ -130,7 +125,7 @@ async function run(context: Context, argv: ImportArguments): Promise<ExitCode> {
     return await importLines(context, argv, lines, keysMax);
   } catch (error) {
     const isBadInput = error instanceof CliError && error.code === "BAD_INPUT";
-    if (isBadInput && argv.format === undefined && isUnrecognized(input)) error.message += formatHint(input);
+    if (isBadInput && argv.format === undefined && input.kind === null) error.message += formatHint(input);
     throw error;
   } finally {
     input.close();

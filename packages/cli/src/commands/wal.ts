@@ -1,5 +1,6 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
+import { formatSize } from "@raftkv/base";
 import type { InspectedRecord, Inspection } from "@raftkv/node";
 import type { Argv } from "yargs";
 import { unescapeText } from "../input/arguments.js";
@@ -16,9 +17,8 @@ import { jsonOption } from "../input/shared-options.js";
 const DAMAGE_CODES = new Set(["WAL_CORRUPT", "WAL_EPOCH"]);
 const SEGMENT_FILE = /^\d{16}\.wal$/;
 
-const MIB = 1024 * 1024;
 /** A smaller log takes less than about a second to read and needs no progress bar. */
-const PROGRESS_FROM_BYTES = 256 * MIB;
+const PROGRESS_FROM_BYTES = 256 * 1024 * 1024;
 
 const COLUMNS = [
   ["file", 20],
@@ -65,7 +65,7 @@ async function read(context: Context, { dir, from, onRecords }: Reading): Promis
     onRecords === undefined || context.out.isTTY !== true ? context.err : null,
     {
       shownFrom: PROGRESS_FROM_BYTES,
-      format: (total) => `reading {bar} {percentage}% of ${Math.round(total / MIB)} MiB`,
+      format: (total) => `reading {bar} {percentage}% of ${formatSize(total)}`,
     },
   );
   try {

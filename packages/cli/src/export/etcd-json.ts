@@ -1,10 +1,11 @@
 import { Readable } from "node:stream";
+import { NOT_TEXT, decodeText } from "@raftkv/base";
 import { usageError } from "../base/errors.js";
 import type { CliError } from "../base/errors.js";
 import { endLine, headLine } from "./export-format.js";
+import { base64Bytes } from "../input/byte-text.js";
 import { counted } from "../input/numbers.js";
 import { readValue } from "../input/standard-input.js";
-import { decodeText, encodingOf, whyNoText } from "../input/text.js";
 import type { NamedInput } from "../input/named-input.js";
 import type { Fields } from "./line-fields.js";
 
@@ -29,7 +30,8 @@ export async function exportOfEtcdJson(
   const entries = kvs.map((kv: Fields | null, at) => {
     // The JSON gateway writes numbers as strings.
     const { create_revision: created = 0, key, lease = 0, value = "" } = kv ?? {};
-    if (!isBase64(key) || !isBase64(value)) throw bad(`kvs[${at}] lacks a key and a value in base64`);
+    if (base64Bytes(key) === null || base64Bytes(value) === null)
+      throw bad(`kvs[${at}] lacks a key and a value in base64`);
     return {
       created: Number(created),
       keyBase64: key,
@@ -68,16 +70,11 @@ function readAll(chunks: AsyncIterable<Buffer>, bad: (what: string) => CliError)
 }
 
 function parse(bytes: Buffer, bad: (what: string) => CliError): Fields {
-  const encoding = encodingOf(bytes);
-  const text = decodeText(bytes, encoding);
-  if (text === null) throw bad(`it ${whyNoText(encoding)}`);
+  const text = decodeText(bytes);
+  if (text === null) throw bad(`it ${NOT_TEXT}`);
   try {
     return JSON.parse(text) as Fields;
   } catch (error) {
     throw bad(`it is cut off, malformed, or holds several answers: ${(error as Error).message}`);
   }
-}
-
-function isBase64(text: unknown): text is string {
-  return typeof text === "string" && Buffer.from(text, "base64").toString("base64") === text;
 }

@@ -1,7 +1,6 @@
 // Lists the formats of configuration files, and guesses a file's format from its name or its beginning.
 import { basename } from "node:path";
 import type { NamedInput } from "../input/named-input.js";
-import { encodingOf } from "../input/text.js";
 
 /** How a file of each format begins, after its comments, and what it is called. The first match counts. */
 const BEGINNINGS = [
@@ -38,14 +37,12 @@ export function formatOfName(path: string): (typeof FILE_NAMES)[number][0] | nul
 
 /** Returns a suffix for an error that suggests the file's format, or "" if it is `tried` or unknown. */
 export function formatHint({ head, name: file }: NamedInput, tried?: Format): string {
-  const encoding = encodingOf(head);
-  if (encoding === "UTF-32") return "";
-  const text = new TextDecoder(encoding)
-    .decode(head)
+  const text = head
+    .toString()
+    .trimStart()
     .replaceAll(/^[ \t]*(?:#|\/\/).*/gm, "")
     .trimStart()
     .slice(0, 4_096);
-  if (text.startsWith("```")) return "; remove the lines with ``` around the text";
   // Java's properties look like a .env file or like YAML, so only the file's name tells them apart.
   const guess =
     formatOfName(file) === "properties" ? PROPERTIES : BEGINNINGS.find(({ start }) => start.test(text));

@@ -1,3 +1,4 @@
+import { NOT_TEXT, decodeText } from "@raftkv/base";
 import { streamOfKey } from "@raftkv/client";
 import type { Output } from "../base/context.js";
 import { CliError, usageError } from "../base/errors.js";
@@ -6,7 +7,7 @@ import type { ExportEntry } from "../export/export-reader.js";
 import { quoted } from "../export/naming.js";
 import type { NamedInput } from "../input/named-input.js";
 import { readValue } from "../input/standard-input.js";
-import { decodeText, describeLoneSurrogate, encodingOf, hasLoneSurrogate, whyNoText } from "../input/text.js";
+import { describeLoneSurrogate, hasLoneSurrogate } from "../input/text.js";
 import { assignmentsOf } from "./env.js";
 import { formatHint } from "./formats.js";
 import type { Format } from "./formats.js";
@@ -79,8 +80,7 @@ export async function readEntries(
     return entries;
   } catch (error) {
     if (!(error instanceof CliError)) throw error;
-    const hint =
-      kind === null || kind.id === "text" ? formatHint(input, format) : `; the file seems to be ${kind.says}`;
+    const hint = kind === null ? formatHint(input, format) : `; the file seems to be ${kind.says}`;
     throw new CliError(
       error.code,
       error.exitCode,
@@ -89,16 +89,11 @@ export async function readEntries(
   }
 }
 
-/** Returns the text with plain line ends, so that a value of several lines is the same from every editor. */
-export function plainTextOf(bytes: Buffer): string {
-  const encoding = encodingOf(bytes);
-  const text = decodeText(bytes, encoding)?.replaceAll(/\r{0,2}\n\uFEFF?|\r/g, "\n");
-  // Windows' `copy` ends the files that it joins with Ctrl-Z.
-  if (text?.includes("\0") === false) return text.endsWith("\x1a") ? text.slice(0, -1) : text;
-  // The bytes are not text. The part before the first zero byte or invalid character gives the line to report.
-  const [validStart = ""] =
-    encoding === "UTF-32" ? [] : new TextDecoder(encoding).decode(bytes).split(/[\0\uFFFD]/, 1);
-  throw badLine(validStart.split("\n").length, whyNoText(encoding));
+function plainTextOf(bytes: Buffer): string {
+  const text = decodeText(bytes);
+  if (text !== null) return text;
+  const lines = bytes.toString("latin1").split("\n");
+  throw badLine(lines.findIndex((line) => decodeText(Buffer.from(line, "latin1")) === null) + 1, NOT_TEXT);
 }
 
 /** @param onRepeat is null for a format in which a repeated key is a mistake. */

@@ -1,5 +1,6 @@
 // The readers for `--format consul` and `--format lines`, which both have one JSON object for each key.
 import { TTL_MS_MAX } from "@raftkv/client/internal";
+import { base64Bytes } from "../input/byte-text.js";
 import { parseJson } from "./json.js";
 import { badLine, valueOf } from "./tree.js";
 import type { Pair, Tree } from "./tree.js";
@@ -84,7 +85,7 @@ function textOf(tree: Tree | undefined): string | null {
 function fromBase64(tree: Tree | undefined): Buffer | null {
   const text = textOf(tree);
   if (tree === undefined || text === null) return null;
-  const bytes = Buffer.from(text, "base64");
-  if (tree.kind === "string" && bytes.toString("base64") === text) return bytes;
+  const bytes = tree.kind === "string" ? base64Bytes(text) : null;
+  if (bytes !== null) return bytes;
   throw badLine(tree.line, "has a field that must be padded base64, as in AP8=");
 }

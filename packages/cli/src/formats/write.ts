@@ -1,9 +1,9 @@
 // Writes settings as a file that the readers of this folder turn back into exactly the same settings.
+import { decodeText } from "@raftkv/base";
 import { CliError } from "../base/errors.js";
 import { EXIT } from "../base/exit-codes.js";
 import { assignmentsOf } from "./env.js";
 import { parseJson } from "./json.js";
-import { plainTextOf } from "./read-entries.js";
 import { DEPTH_MAX, JSON_LITERAL, valueOf } from "./tree.js";
 import type { Tree } from "./tree.js";
 import { parseYaml } from "./yaml.js";
@@ -46,7 +46,9 @@ function envLine([name, value]: Setting, refuse: (name: string, why: string) => 
   if (!/^[\w.-]+$/.test(name)) refuse(name, "a name has only letters, digits, _, . and -; use json or yaml");
   if (/^[\w@%+=:,./-]*$/.test(value)) return `${name}=${value}\n`;
   const readsBack = (line: string): boolean =>
-    succeeds(() => [...assignmentsOf(plainTextOf(Buffer.from(line)), () => undefined)][0]?.value === value);
+    succeeds(
+      () => [...assignmentsOf(decodeText(Buffer.from(line)) ?? "", () => undefined)][0]?.value === value,
+    );
   const candidates = [
     ...(value.includes("'") ? [] : [`'${value}'`]),
     ...(/["`$\\]/.test(value) ? [] : [`"${value.replaceAll("\r", "\\r")}"`]),

@@ -1,6 +1,7 @@
+import { NOT_TEXT, decodeText } from "@raftkv/base";
 import { bytesOf, unescapeText } from "./arguments.js";
 import { usageError } from "../base/errors.js";
-import { decodeText, encodingOf } from "./text.js";
+import { describeLoneSurrogate, hasLoneSurrogate } from "./text.js";
 import { textOf } from "../output/output.js";
 
 /** The encodings in which keys and values are entered and printed. `raw` leaves the bytes unchanged. */
@@ -38,7 +39,8 @@ export function textArgument(what: string, escaped: string): string {
 /** Decodes standard input. In hex and base64, whitespace and a byte-order mark are ignored. */
 export function inputBytes(bytes: Buffer, encoding: Encoding): Buffer {
   if (encoding === "raw") return bytes;
-  const text = decodeText(bytes, encodingOf(bytes)) ?? bytes.toString("latin1");
+  const text = decodeText(bytes);
+  if (text === null) throw usageError(`standard input ${NOT_TEXT}, in ${encoding}`);
   return decodeBytes("standard input", text.replaceAll(/\s/g, ""), encoding);
 }
 
@@ -64,4 +66,33 @@ export function nonEmptyText(what: string, escaped: string): string {
   const text = textArgument(what, escaped);
   if (text === "") throw usageError(`${what} is empty`);
   return text;
+}
+
+/** Decodes padded base64. Returns null for anything else, of which `Buffer` would skip what it cannot read. */
+export function base64Bytes(text: unknown): Buffer | null {
+  const bytes = typeof text === "string" ? Buffer.from(text, "base64") : null;
+  return bytes?.toString("base64") === text ? bytes : null;
+}
+
+/**
+ * Reads the field `name` or `nameBase64` of a JSON object, or returns null if both are missing. Null counts as missing,
+ * because `kv get --json` writes both fields.
+ * @param bad makes the error from the end of a sentence about the object.
+ */
+export function bytesField(
+  fields: Readonly<Record<string, unknown>>,
+  name: string,
+  bad: (what: string) => Error,
+): Buffer | null {
+  const text = fields[name] ?? null;
+  const base64 = fields[`${name}Base64`] ?? null;
+  if (text !== null && base64 !== null) throw bad(`has both \`${name}\` and \`${name}Base64\``);
+  if (typeof text === "string") {
+    if (!hasLoneSurrogate(text)) return Buffer.from(text);
+    throw bad(`has ${describeLoneSurrogate(text)}, in its ${name}: binary data goes in \`${name}Base64\``);
+  }
+  if (text !== null) throw bad(`has a ${name} that is not a string: write it in double quotes`);
+  const bytes = base64Bytes(base64);
+  if (bytes !== null || base64 === null) return bytes;
+  throw bad(`has a \`${name}Base64\` that is not padded base64, as in AP8=`);
 }

@@ -5,9 +5,9 @@ import type { Context } from "../base/context.js";
 import { fileArgument } from "./directory-argument.js";
 import { CliError, usageError } from "../base/errors.js";
 import { EXIT } from "../base/exit-codes.js";
-import { HEAD_BYTES, describeDirectory, kindOf, roughKindOf } from "./file-kinds.js";
+import { HEAD_BYTES, describeDirectory, kindOf } from "./file-kinds.js";
 import type { FileKind } from "./file-kinds.js";
-import { chunksOf } from "./json-lines.js";
+import { chunksOf } from "./lines.js";
 import { isStandardInput } from "./standard-input.js";
 
 /** The input that a FILE argument names. */
@@ -88,7 +88,7 @@ async function recognize(
     yield head;
     yield* input;
   }
-  return { kind: kindOf(head) ?? roughKindOf(head), head, chunks: chunks() };
+  return { kind: kindOf(head), head, chunks: chunks() };
 }
 
 async function* gunzipped(name: string, chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {

@@ -1,13 +1,13 @@
 import { createReadStream, openSync } from "node:fs";
 import { Writable } from "node:stream";
 import type { Readable } from "node:stream";
+import { NOT_TEXT, decodeText } from "@raftkv/base";
 import { unescapeText } from "./arguments.js";
 import type { Context } from "../base/context.js";
 import { fileArgument } from "./directory-argument.js";
 import { endBy } from "../base/ending-signals.js";
 import { usageError } from "../base/errors.js";
 import { isStandardInput } from "./standard-input.js";
-import { decodeText, encodingOf, whyNoText } from "./text.js";
 
 /** The size limit for a password file. The client library enforces a smaller limit on the password itself. */
 const FILE_BYTES_MAX = 64 * 1024;
@@ -33,10 +33,9 @@ export async function readPassword(context: Context, setting: string, path: stri
     throw usageError(`${what} cannot be read (${code}): expected the name of a password file, or -`);
   }
   if (bytes.length > FILE_BYTES_MAX) throw usageError(`${what} is too long for a password`);
-  const encoding = encodingOf(bytes);
-  const text = decodeText(bytes, encoding);
-  if (text === null) throw usageError(`${what} ${whyNoText(encoding)}`);
-  const [password = "", ...rest] = text.split(/[\r\n]/);
+  const text = decodeText(bytes);
+  if (text === null) throw usageError(`${what} ${NOT_TEXT}`);
+  const [password = "", ...rest] = text.split("\n");
   if (rest.some((line) => line.trim() !== ""))
     throw usageError(`${what} has several lines: a password is a single line`);
   if (password === "") throw usageError(`${what} is empty`);

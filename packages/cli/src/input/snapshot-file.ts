@@ -2,6 +2,7 @@ import { mkdtempSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { decodeText } from "@raftkv/base";
 import { unescapeText } from "./arguments.js";
 import type { Context } from "../base/context.js";
 import { removingAfterwards } from "../base/ending-signals.js";
@@ -27,10 +28,13 @@ export async function withSnapshotFile<T>(
   let input: NamedInput | null = null;
   try {
     input = await openInput(context, escaped);
-    const { kind, name, plainPath } = input;
-    // Binary data of no known kind may be a snapshot with a damaged head, which the verification reports.
-    if (kind !== null && kind.id !== "snapshot" && kind.id !== "binary")
+    const { head, kind, name, plainPath } = input;
+    if (kind !== null && kind.id !== "snapshot")
       throw new CliError("NOT_A_SNAPSHOT", EXIT.negative, `${name} is ${kind.says}`);
+    // Anything else may be a snapshot that is damaged or cut off, which the verification reports.
+    const start = decodeText(head.subarray(0, 40));
+    if (start !== null && !"raftkv-snapshot".startsWith(start) && !/raftkv|"clusterId"/.test(head.toString()))
+      throw new CliError("NOT_A_SNAPSHOT", EXIT.negative, `${name} is text, not a snapshot`);
     return await (plainPath === null ? withCopy(input, (path) => body(path, true)) : body(plainPath, false));
   } catch (error) {
     throw error instanceof BrokenGzipError

@@ -1,10 +1,10 @@
 import { fstatSync } from "node:fs";
 import { Readable } from "node:stream";
 import { isatty } from "node:tty";
+import { NOT_TEXT, decodeText } from "@raftkv/base";
 import { CliError, usageError } from "../base/errors.js";
 import { EXIT } from "../base/exit-codes.js";
 import { kindOf } from "./file-kinds.js";
-import { decodeText, encodingOf, whyNoText } from "./text.js";
 
 /** The upper bound of a node's `--max-value-bytes`, so no cluster accepts a larger value. */
 const VALUE_BYTES_MAX = 256 * 1024 * 1024;
@@ -77,15 +77,13 @@ export async function readValue(
 }
 
 /**
- * Reads the whole input as text in UTF-8 or UTF-16.
+ * Reads the whole input as text.
  * @param advice ends the message about bytes that are not text. @throws {CliError} BAD_INPUT, TOO_LARGE.
  */
 export async function readText(input: Readable, advice = ""): Promise<string> {
   const bytes = await readValue(input);
-  const encoding = encodingOf(bytes);
-  const text = decodeText(bytes, encoding);
-  const kind = text === null || text.includes("\0") ? kindOf(bytes) : null;
-  if (kind !== null) throw usageError(`standard input is ${kind.says}`, "BAD_INPUT");
-  if (text === null) throw usageError(`standard input ${whyNoText(encoding)}${advice}`, "BAD_INPUT");
-  return text;
+  const text = decodeText(bytes);
+  if (text !== null) return text;
+  const kind = kindOf(bytes);
+  throw usageError(`standard input ${kind === null ? NOT_TEXT + advice : `is ${kind.says}`}`, "BAD_INPUT");
 }

@@ -1,3 +1,4 @@
+import { formatSize } from "@raftkv/base";
 import { ProgressBar } from "./progress-bar.js";
 import type { ProgressBarOptions } from "./progress-bar.js";
 import type { Output } from "../base/context.js";
@@ -58,13 +59,12 @@ export class Progress {
   }
 }
 
-const MIB = 1024 * 1024;
-const SHOWN_FROM_BYTES = 64 * MIB;
+const SHOWN_FROM_BYTES = 64 * 1024 * 1024;
 
 export function bytesProgress(context: Output, doing: string): Progress {
   return new Progress(context.err, {
     shownFrom: SHOWN_FROM_BYTES,
-    format: (total) => `${doing} {bar} {percentage}% of ${Math.round(total / MIB)} MiB{left}`,
+    format: (total) => `${doing} {bar} {percentage}% of ${formatSize(total)}{left}`,
     line: (percent, left) => `${doing}: ${percent}%${left}`,
   });
 }
@@ -83,7 +83,7 @@ export function downloadProgress(
       else {
         // Beyond the estimate a percentage would be wrong, so only the amount is shown.
         progress.end();
-        report(`${doing}: ${Math.round(bytes / MIB)} MiB so far`);
+        report(`${doing}: ${formatSize(bytes)} so far`);
       }
     },
     end: () => progress.end(),

@@ -1,7 +1,7 @@
+import { formatSize } from "@raftkv/base";
 import type { ClusterFigures, NodeFigures } from "./figures.js";
 
 const UNKNOWN = "-";
-const KIB = 1_024;
 
 export function shownCount(value: number | null): string {
   return value === null ? UNKNOWN : Math.round(value).toLocaleString("en-US");
@@ -15,15 +15,7 @@ function shownMs(value: number | null): string {
 }
 
 export function shownSize(value: number | null): string {
-  if (value === null) return UNKNOWN;
-  const units = ["B", "KiB", "MiB", "GiB", "TiB"];
-  let scaled = value;
-  let unit = 0;
-  while (scaled >= 1_000 && unit < units.length - 1) {
-    scaled /= KIB;
-    unit += 1;
-  }
-  return `${unit === 0 || scaled >= 100 ? Math.round(scaled) : scaled.toFixed(1)} ${units[unit]}`;
+  return value === null ? UNKNOWN : formatSize(value);
 }
 
 function shownPercent(value: number | null): string {

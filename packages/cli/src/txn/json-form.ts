@@ -1,7 +1,7 @@
 import { usageError } from "../base/errors.js";
 import { hasPrefix } from "../input/key-arguments.js";
 import { repeatedField } from "../input/repeated-field.js";
-import { describeLoneSurrogate, hasLoneSurrogate } from "../input/text.js";
+import { bytesField } from "../input/byte-text.js";
 import { RELATIONS, TARGETS, badTxn } from "./plan.js";
 import type { ComparePlan, Keys, OperationPlan, Relation, TxnPlan } from "./plan.js";
 
@@ -29,20 +29,8 @@ function fieldsOf(value: unknown, where: string, allowed: readonly string[]): Fi
   return value as Fields;
 }
 
-/** Reads the field `name` or `nameBase64`, or returns null if both are missing. */
 function bytesIn(fields: Fields, name: string, where: string): Buffer | null {
-  const text = fields[name] ?? null;
-  const base64 = fields[`${name}Base64`] ?? null;
-  if (text !== null && base64 !== null) throw badTxn(where, `give one of ${name} and ${name}Base64`);
-  if (typeof text === "string") {
-    if (!hasLoneSurrogate(text)) return Buffer.from(text);
-    throw badTxn(where, `${name} has ${describeLoneSurrogate(text)}: binary data goes in ${name}Base64`);
-  }
-  if (text !== null) throw badTxn(where, `${name} is ${JSON.stringify(text)}, but must be a string`);
-  if (base64 === null) return null;
-  const bytes = typeof base64 === "string" ? Buffer.from(base64, "base64") : null;
-  if (bytes !== null && bytes.toString("base64") === base64) return bytes;
-  throw badTxn(where, `${name}Base64 is ${JSON.stringify(base64)}, but must be base64`);
+  return bytesField(fields, name, (what) => badTxn(where, `it ${what}`));
 }
 
 function required(fields: Fields, name: string, where: string): Buffer {

@@ -187,7 +187,7 @@ describe("the commands on a continuous backup", () => {
     expect(JSON.stringify(await cluster.status("n1"))).not.to.contain(place.key);
   });
 
-  it("`backup verify` refuses a wrong key, and finds the right one on any line of a UTF-8 or UTF-16 file", async () => {
+  it("`backup verify` refuses a wrong key, and finds the right one on any line of a UTF-8 file", async () => {
     const { backup, place } = await setUp();
     const other = "ab".repeat(32);
     writeFileSync(place.keyFile, other);
@@ -196,10 +196,10 @@ describe("the commands on a continuous backup", () => {
     expect(wrong.err).to.contain("BACKUP_KEY");
 
     const text = `\ufeff# new\r\n${other}\r\n\r\n ${place.key.toUpperCase()} \r\n`;
-    for (const encoding of ["utf8", "utf16le"] as const) {
-      writeFileSync(place.keyFile, text, encoding);
-      expect(await backup("verify")).to.include({ code: 0 });
-    }
+    writeFileSync(place.keyFile, text);
+    expect(await backup("verify")).to.include({ code: 0 });
+    writeFileSync(place.keyFile, text, "utf16le");
+    expect((await backup("verify")).err).to.contain("save it as UTF-8");
 
     // An error must not repeat a key that is too short, or one that was given in place of a file name.
     writeFileSync(place.keyFile, place.key.slice(1));

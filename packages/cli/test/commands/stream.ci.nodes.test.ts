@@ -6,7 +6,7 @@ import { PATIENCE_MS, until } from "@raftkv/kit";
 import { PATIENTLY } from "../support/captured.js";
 import { runCommandLine } from "../../dist/command-line.js";
 import { parseMoment } from "../../dist/input/moment.js";
-import { recordLines } from "../../dist/commands/stream/record-lines.js";
+import { recordLines } from "../../dist/input/lines.js";
 import { commandsOnOneNode } from "../support/one-node-commands.js";
 
 const piped = (text: string | Buffer) => ({ input: Buffer.from(text) });
@@ -25,11 +25,9 @@ describe("recordLines", () => {
     return whole;
   }
 
-  it("gives the same lines with CRLF, a byte-order mark, UTF-16 or no final newline", async () => {
-    const utf16 = Buffer.from("\ufeffä\r\n\r\nb\r\n", "utf16le");
+  it("gives the same lines with CRLF, a byte-order mark or no final newline", async () => {
     const texts = ["ä\n\nb\n", "ä\n\nb", "\ufeffä\r\n\r\nb\r\n"].map((text) => Buffer.from(text));
-    for (const bytes of [...texts, utf16, Buffer.from(utf16).swap16()])
-      expect(await linesOf(bytes)).to.deep.equal(["\xc3\xa4", "", "b"]);
+    for (const bytes of texts) expect(await linesOf(bytes)).to.deep.equal(["\xc3\xa4", "", "b"]);
   });
 
   it("accepts any bytes, and keeps even the byte-order mark and CR with --verbatim", async () => {
@@ -41,11 +39,9 @@ describe("recordLines", () => {
     for (const nothing of ["", "\ufeff"]) expect(await linesOf(Buffer.from(nothing))).to.deep.equal([]);
   });
 
-  it("refuses input that does not match its byte-order mark, and a line above the limit", async () => {
+  it("refuses a line above the limit", async () => {
     const codeOf = (bytes: Buffer) =>
       linesOf(bytes).catch((error: unknown) => (error as { code: string }).code);
-    for (const hex of ["fffe61", "fffe000061000000"])
-      expect(await codeOf(Buffer.from(hex, "hex"))).to.equal("BAD_INPUT");
     expect(await codeOf(Buffer.alloc(101, "a"))).to.equal("TOO_LARGE");
   });
 });

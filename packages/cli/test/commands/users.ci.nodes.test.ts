@@ -100,10 +100,9 @@ describe("raftkv auth, user and role", () => {
     expect(answers).to.deep.equal(["ann\n", "5 UNAUTHENTICATED"]);
   });
 
-  it("--password-file accepts CRLF, a byte-order mark and UTF-16, but not an empty file or two lines", async () => {
+  it("--password-file accepts CRLF and a byte-order mark, but not an empty file or two lines", async () => {
     const password = PASSWORDS["root"] ?? "";
-    const utf16 = Buffer.from(`\ufeff${password}\r\n`, "utf16le");
-    for (const saved of [password, `${password}\r\n`, `\ufeff${password}\n\n`, utf16])
+    for (const saved of [password, `${password}\r\n`, `\ufeff${password}\n\n`])
       expect(await run("root", "auth status --password-file -", saved)).to.contain("is on");
     for (const saved of ["", "\n", `${password}\nsecret`])
       expect(await run("root", "auth status --password-file -", saved)).to.equal("2 USAGE");

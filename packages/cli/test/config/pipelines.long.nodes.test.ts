@@ -11,7 +11,6 @@ const KILLS = 2;
 const SAVED = [
   (text: string) => Buffer.from(text),
   (text: string) => Buffer.from(`\uFEFF${text.replaceAll("\n", "\r\n")}`),
-  (text: string) => Buffer.from(`\uFEFF${text.replaceAll("\n", "\r\n")}`, "utf16le"),
 ];
 
 describe("raftkv config apply from two pipelines", () => {

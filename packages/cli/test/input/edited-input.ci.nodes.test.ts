@@ -4,7 +4,7 @@ import type { LocalNodes } from "@raftkv/kit/cluster";
 import { startCluster } from "@raftkv/kit/cluster";
 import { repeatedField } from "../../dist/input/repeated-field.js";
 import { SeenKeys } from "../../dist/input/seen-keys.js";
-import { linesOf } from "../../dist/input/json-lines.js";
+import { linesOf } from "../../dist/input/lines.js";
 import { PATIENTLY, raftkv } from "../support/captured.js";
 
 const head = (keys: number): string => `{"format":"raftkv-export","version":1,"revision":3,"keys":${keys}}`;
@@ -13,14 +13,10 @@ const entry = (key: string, value: string): string => JSON.stringify({ key, valu
 const exportOf = (...lines: string[]): string =>
   [head(lines.length), ...lines, end(lines.length), ""].join("\n");
 
-const utf16 = (text: string): Buffer => Buffer.from(text, "utf16le");
 /** How programs save one and the same text. */
 const SAVED: Readonly<Record<string, (text: string) => Buffer>> = {
   "with a byte-order mark": (text) => Buffer.from(`\uFEFF${text}`),
   "with CRLF": (text) => Buffer.from(text.replaceAll("\n", "\r\n")),
-  "as Windows PowerShell does": (text) => utf16(`\uFEFF${text.replaceAll("\n", "\r\n")}`),
-  "in UTF-16 with the high byte first": (text) => utf16(`\uFEFF${text}`).swap16(),
-  "in UTF-16 without a mark": utf16,
 };
 const EDITED: Readonly<Record<string, (text: string) => Buffer>> = {
   ...SAVED,
@@ -29,11 +25,9 @@ const EDITED: Readonly<Record<string, (text: string) => Buffer>> = {
   "from pieces that each have a mark": (text) => Buffer.from(text.replaceAll("\n", "\n\uFEFF")),
 };
 
-/** In UTF-16 of either byte order, the two bytes of a newline appear across the boundary of these characters. */
-const HIDDEN_NEWLINE = "\u0A05\u0100\u0A05";
 const ENTRIES = [
   entry("a", "Grüße 😀"),
-  entry("b", HIDDEN_NEWLINE),
+  entry("b", "\u0A05"),
   entry("c", "\uFEFF a mark, and\r\na line "),
   '{"keyBase64":"/g==","valueBase64":"gAA="}',
 ];
@@ -103,9 +97,9 @@ describe("input that somebody edited or saved on Windows", () => {
         "half of a surrogate pair, \\ude00, in its value",
       ],
       [
-        "half of a pair in UTF-16",
-        utf16(exportOf(good, '{"key":"\uD83D","value":""}')),
-        "line 3 is not UTF-16LE text",
+        "a line that was appended in UTF-16",
+        Buffer.concat([Buffer.from(`${head(2)}\n${good}\n`), Buffer.from(entry("b", "2"), "utf16le")]),
+        "line 3 is not UTF-8 text",
       ],
       [
         "Latin-1",
@@ -127,11 +121,6 @@ describe("input that somebody edited or saved on Windows", () => {
         expect(await stored()).to.deep.equal([good]);
       });
     }
-
-    it("names UTF-32 as such", async () => {
-      const { code, err } = await run(["import"], Buffer.from("fffe00007b0000000a000000", "hex"));
-      expect([code, err]).to.deep.equal([2, "error: line 1 is UTF-32: save it as UTF-8 (BAD_INPUT)\n"]);
-    });
 
     it("warns of a repeated key, even if one is in base64, and keeps the later value", async () => {
       const again = '{"key":null,"keyBase64":"YQ==","value":"3","lease":null}';

@@ -7,20 +7,7 @@ import { commandsOnOneNode } from "../support/one-node-commands.js";
 const hex = (digits: string): Buffer => Buffer.from(digits, "hex");
 const utf16 = (text: string): Buffer => Buffer.from(`\uFEFF${text}`, "utf16le");
 
-/** The first bytes of files that users may pass by mistake, each with the advice that the error must contain. */
-const FOREIGN: readonly (readonly [advice: string, head: Buffer | string])[] = [
-  ["--from-etcd", hex("00000000000000000400000000000000edda0ced0200000000100000")],
-  ["zstd -dc", hex("28b52ffd0458")],
-  ["xz -dc", hex("fd377a585a000004")],
-  ["bzip2 -dc", "BZh91AY&SY"],
-  ["unzip", "PK\x03\x04\n\0"],
-  ["tar -xf", `${"backup.snap".padEnd(257, "\0")}ustar  \0`],
-  ["tar -xf", gzipSync(`${"backup.snap".padEnd(257, "\0")}ustar\x0000`)],
-  ["Redis", "REDIS0011"],
-  ["curl --fail", "\n<!DOCTYPE html><title>403</title>"],
-  ["PowerShell", utf16("raftkv-snapshot crc32=00000000 bytes=9\r\n")],
-  ["the report", "saved /backups/-: 3 keys at revision 4, index 9, 700 bytes, from n1\n"],
-];
+const ETCD_DATABASE = hex("00000000000000000400000000000000edda0ced0200000000100000");
 
 /** The form that etcdctl 3.4 prints: a key with a value, one with an empty value, and one with a lease. */
 const ETCD = {
@@ -48,17 +35,10 @@ describe("input files of another format than the command expects", () => {
   };
 
   it("import and snapshot inspect recognize the format, and suggest the command for it", async () => {
-    for (const [advice, head] of FOREIGN) {
-      save("file", head);
-      expect(await refusal("import file"))
-        .to.include(advice)
-        .and.include("BAD_INPUT");
-      expect(await refusal("snapshot inspect -", Buffer.from(head)))
-        .to.include(advice)
-        .and.include("NOT_A_SNAPSHOT");
-    }
+    expect(await refusal("import", ETCD_DATABASE)).to.match(/--from-etcd.*BAD_INPUT/);
+    expect(await refusal("snapshot inspect -", ETCD_DATABASE)).to.match(/--from-etcd.*NOT_A_SNAPSHOT/);
     expect(await refusal("snapshot inspect -", Buffer.from("key,value\n"))).to.include("NOT_A_SNAPSHOT");
-    expect(await refusal("import", hex("01000000ff0203"))).to.include("binary data");
+    expect(await refusal("import", hex("01000000ff0203"))).to.include("not UTF-8 text");
     const damaged = (await snapshot()).fill(0, 0, 20);
     expect(await refusal("snapshot inspect -", damaged)).to.include("SNAPSHOT_DAMAGED");
     expect(await refusal("import backup")).to.include("raftkv snapshot restore");
@@ -83,7 +63,10 @@ describe("input files of another format than the command expects", () => {
   });
 
   it("import reads etcdctl's JSON output, unless it lacks the values", async () => {
-    for (const input of [Buffer.from(JSON.stringify(ETCD)), utf16(JSON.stringify(ETCD, null, 2))])
+    for (const input of [
+      Buffer.from(JSON.stringify(ETCD)),
+      Buffer.from(`\uFEFF${JSON.stringify(ETCD, null, 2)}`),
+    ])
       expect(await json("import", { input })).to.deep.equal({ keys: 2 });
     const without = (fields: object): Buffer =>
       Buffer.from(JSON.stringify({ header: ETCD.header, ...fields }));
@@ -94,9 +77,10 @@ describe("input files of another format than the command expects", () => {
     expect(await must("kv range e/ --prefix --value-encoding hex")).to.equal("e/a\tff00\ne/b\t\n");
   });
 
-  it("queue add reads UTF-16, and commands that expect text point out gzip input", async () => {
-    await must("queue add mail -", { input: utf16('{"to":"ann"}\r\n') });
-    expect(await json("queue show mail")).to.include({ waiting: 1 });
+  it("commands that expect text refuse UTF-16, and point out gzip input", async () => {
+    for (const line of ["queue add mail", "kv txn", "stream append log", "import", "import --format env"])
+      for (const input of [utf16("{}\r\n"), utf16("\n"), utf16("{}").swap16(), utf16("{}").subarray(2)])
+        expect(await refusal(line, input), line).to.match(/save it as UTF-8.*BAD_INPUT/);
     for (const line of ["queue add mail", "kv txn"])
       expect(await refusal(line, gzipSync("{}"))).to.include("gzip");
     expect((await run(["stream", "append", "log"], { input: gzipSync("a") })).err).to.include("gzip");

@@ -275,7 +275,7 @@ describe("raftkv setup", () => {
       /RAFTKV_CLIENT_DIR must be a folder.*app\/endpoints cannot be read \(ENOENT\)/,
     );
     mkdirSync(join(cwd(), "app"));
-    writeFileSync(join(cwd(), "app/endpoints"), "\ufeff# moved\r\nhttps://a:1\r\nb:2\r\n", "utf16le");
+    writeFileSync(join(cwd(), "app/endpoints"), "\ufeff# moved\r\nhttps://a:1\r\nb:2\r\n");
     expect(addresses()).to.deep.equal(["a:1", "b:2"]);
     expect(addresses({ RAFTKV_ENDPOINTS: "c:3" })).to.deep.equal(["c:3"]);
   });

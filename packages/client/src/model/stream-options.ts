@@ -1,3 +1,4 @@
+import { parseSize } from "@raftkv/base";
 import { FENCE_BYTES_MAX, RaftKvError, STREAM_NAME_BYTES_MAX } from "@raftkv/protocol";
 import type { StreamChange, StreamSettings } from "@raftkv/protocol";
 import { invalid } from "../base/invalid.js";
@@ -112,13 +113,9 @@ export function toCreation(options: StreamCreateOptions): StreamChange {
   return { kind: "create", settings, ifExists, startSeq: toCount("startSeq", options.startSeq, 0) };
 }
 
-/** Parses "1GiB" as 2^30 and "1GB" as 10^9. A bare "1G" is ambiguous and is rejected. */
 export function toByteCount(name: string, given: number | string): number {
   if (typeof given !== "string") return toCount(name, given, 0);
-  const [, digits, scale = "", binary] =
-    /^(\d+(?:\.\d+)?) ?(?:(?:([kmgt])(i)?)?b)?$/.exec(given.trim().toLowerCase()) ?? [];
-  const power = scale === "" ? 0 : "kmgt".indexOf(scale) + 1;
-  const bytes = Math.ceil(Number(digits) * (binary === undefined ? 1000 : 1024) ** power);
+  const bytes = Math.ceil(parseSize(given));
   if (Number.isSafeInteger(bytes)) return bytes;
   throw invalid(`${name} is "${given}": a number of bytes is expected, as in 1000, 500MB or 1GiB`);
 }

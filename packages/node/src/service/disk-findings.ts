@@ -1,3 +1,4 @@
+import { formatSize } from "@raftkv/base";
 import type { Finding } from "./finding.js";
 import type { NodeStatus } from "./status.js";
 
@@ -27,7 +28,7 @@ export function* diskFindings(status: NodeStatus): Generator<Finding> {
   const free =
     diskLow === "inodes"
       ? `few inodes are free${where}`
-      : `${mib(diskFolder?.freeBytes ?? status.diskFreeBytes)} MiB are free${where}`;
+      : `${formatSize(diskFolder?.freeBytes ?? status.diskFreeBytes)} are free${where}`;
   const advice =
     diskFolder?.name === "wal" && (diskFull || diskLow)
       ? `${setAsideNote(status)}${FREE_LOG_SPACE}`
@@ -53,8 +54,7 @@ export function* diskFindings(status: NodeStatus): Generator<Finding> {
       advice,
     };
   if (!shortage || ((diskFull || diskLow) && !shortage.isWaiting)) return;
-  const needed = Math.ceil(shortage.neededBytes / 2 ** 20);
-  const sizes = `about ${needed} MiB of disk space are needed, and ${mib(shortage.freeBytes)} MiB are free`;
+  const sizes = `about ${formatSize(shortage.neededBytes)} of disk space are needed, and ${formatSize(shortage.freeBytes)} are free`;
   yield shortage.isWaiting
     ? {
         level: "bad",
@@ -84,8 +84,4 @@ function setAsideNote({ setAside = [] }: NodeStatus): string {
     `Its data directory holds old data that the node no longer uses, in ${setAside.join(" and ")}: ` +
     "move that to another disk, and leave all other files alone. "
   );
-}
-
-function mib(bytes: number): number {
-  return Math.floor(bytes / 2 ** 20);
 }

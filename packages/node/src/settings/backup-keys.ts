@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
+import { NOT_TEXT, decodeText } from "@raftkv/base";
 import { filePath } from "./given-path.js";
 import type { Surroundings } from "./given-path.js";
 import { ConfigurationError } from "./settings.js";
@@ -40,8 +41,8 @@ export function readBackupKeys(path: string, setting = "--backup-key-file"): Bac
     const { code, message } = error as NodeJS.ErrnoException;
     throw refusal(message, code === "ENOENT");
   }
-  // Windows PowerShell saves a command's output as UTF-16.
-  const lines = bytes.toString(bytes[0] === 0xff ? "utf16le" : "utf8").split(/\r\n?|\n/);
+  const lines = decodeText(bytes)?.split("\n");
+  if (lines === undefined) throw refusal(`it ${NOT_TEXT}`);
   const keys = lines.flatMap((line, at) => {
     const text = line.replace(/#.*/, "").trim();
     if (text === "") return [];

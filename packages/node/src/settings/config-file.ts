@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname } from "node:path";
+import { NOT_TEXT, decodeText } from "@raftkv/base";
 import { nearestName } from "@raftkv/protocol/options";
 import type * as Yaml from "yaml";
 import type { LineCounter, Pair, YAMLMap } from "yaml";
@@ -72,10 +73,9 @@ function readText(flag: string, path: string): string {
   }
   if (bytes.length > FILE_BYTES_MAX)
     throw new ConfigurationError(flag, path, `a file of at most ${FILE_BYTES_MAX} bytes`);
-  // YAML allows UTF-16, which Windows PowerShell writes, and a lone CR as a newline. The parser supports neither, so
-  // both are converted here.
-  const isUtf16 = bytes[0] === 0xff && bytes[1] === 0xfe;
-  return bytes.toString(isUtf16 ? "utf16le" : "utf8").replaceAll(/\r\n?/g, "\n");
+  const text = decodeText(bytes);
+  if (text === null) throw new ConfigurationError(flag, path, `a text file, and this one ${NOT_TEXT}`);
+  return text;
 }
 
 /** Returns a value's source text, so that `0x10` and `1e3` are rejected just as they would be in a flag. */
@@ -108,7 +108,7 @@ function allowedKeys(name: string): string {
 
 /** Returns the text of a settings file with new values, and with its comments. An undefined value removes its key. */
 export function changedSettings(path: string, changes: Readonly<Record<string, unknown>>): string {
-  const document = yaml().parseDocument(readText("the settings file", path).replace(/^\ufeff/, ""));
+  const document = yaml().parseDocument(readText("the settings file", path));
   for (const [key, value] of Object.entries(changes)) {
     if (value === undefined) document.delete(key);
     else document.set(key, value);

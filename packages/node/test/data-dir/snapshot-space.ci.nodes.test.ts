@@ -30,7 +30,7 @@ describe("a member whose disk is over half full", () => {
     mkdirSync(join(cluster.dataDir("n1"), "damaged-1234"));
     disk.freeBytes = 6 * MIB;
     expect(await until("it warns", async () => (await lines()) || null)).to.match(
-      /^n1 would have no room for a snapshot: .*about \d+ MiB of disk space are needed, and 6 MiB are free.* in damaged-1234: move/,
+      /^n1 would have no room for a snapshot: .*about [\d.]+ MiB of disk space are needed, and 6\.\d MiB are free.* in damaged-1234: move/,
     );
     disk.freeBytes = 19 * MIB;
     await until("the warning ends", async () => (await lines()) === "");

@@ -103,16 +103,17 @@ describe("a path in a setting", () => {
       );
   });
 
-  it("is read from a configuration file with any line endings, and in UTF-16", () => {
+  it("is read from a configuration file with any line endings, but only in UTF-8", () => {
     const config = join(folder, "n1.yaml");
     const dataDir = join(folder, "données");
     const text = `# n1\ndata-dir: ${dataDir}\ntick-ms: 20\n`;
-    const utf16 = Buffer.from(`\ufeff${text}`, "utf16le");
-    for (const saved of [text.replaceAll("\n", "\r"), text.replaceAll("\n", "\r\n"), utf16]) {
+    for (const saved of [text.replaceAll("\n", "\r"), text.replaceAll("\n", "\r\n"), `\ufeff${text}`]) {
       writeFileSync(config, saved);
       expect(parseNodeOptions({ ...NODE, config }, {})).to.include({ dataDir, tickMs: 20 });
     }
-    writeFileSync(config, text, "latin1");
-    expect(() => parseNodeOptions({ ...NODE, config }, {})).to.throw("a byte that is no UTF-8");
+    for (const encoding of ["latin1", "utf16le"] as const) {
+      writeFileSync(config, text, encoding);
+      expect(() => parseNodeOptions({ ...NODE, config }, {})).to.throw("save it as UTF-8");
+    }
   });
 });

@@ -23,7 +23,12 @@ type Flags = Readonly<Record<string, string>>;
 type Member = Readonly<Record<"name" | "client" | "peer", string>>;
 
 /** Returns the arguments that start a member of a new cluster, with its data in a folder of `directory`. */
-export function etcdArguments({ client, name, peer }: Member, members: readonly Member[], directory: string, more: Flags): string[] {
+export function etcdArguments(
+  { client, name, peer }: Member,
+  members: readonly Member[],
+  directory: string,
+  more: Flags,
+): string[] {
   const settings = {
     name,
     "data-dir": join(directory, name),

@@ -1,4 +1,5 @@
 import { setTimeout as pause } from "node:timers/promises";
+import { formatSize } from "@raftkv/base";
 import type { HistoryStatus } from "@raftkv/node";
 import { KNOBS } from "@raftkv/node/configuration";
 import { formatLongDuration } from "@raftkv/node/duration";
@@ -98,7 +99,7 @@ function textOf(name: string, { bytes, keepMs, source, storeBytes }: HistoryStat
   const limit = keepMs === 0 ? "forever" : `for ${formatLongDuration(keepMs)}`;
   const from = source === "cluster" ? "as set for the cluster" : `by the settings of ${name}`;
   const percent = storeBytes === 0 ? 0 : Math.round((100 * bytes) / storeBytes);
-  const size = `${(storeBytes / 2 ** 20).toFixed(1)} MiB`;
+  const size = formatSize(storeBytes);
   return `history is kept ${limit}, ${from}; it is about ${percent} % of the store (${size} on ${name})`;
 }
 

@@ -1,5 +1,6 @@
 // `raftkv backup list` shows what a location can restore, for each cluster that has backed up there. A "period" runs
 // from a snapshot to the end of the unbroken log after it, and every moment in it can be restored.
+import { formatSize } from "@raftkv/base";
 import type { Context } from "../../base/context.js";
 import { CliError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
@@ -47,7 +48,7 @@ export function list(
           shownMoment(from.time),
           shownMoment(to.time),
           `${from.revision} to ${to.revision}`,
-          at === 0 ? `${(bytes / 2 ** 20).toFixed(1)} MiB` : null,
+          at === 0 ? formatSize(bytes) : null,
         ]),
       );
       await sayTable(context, ["cluster", "from", "to", "revisions", "size"], rows);

@@ -1,3 +1,4 @@
+import { formatSize } from "@raftkv/base";
 import type { NodeStatus } from "@raftkv/node";
 
 const MIB = 1024 * 1024;
@@ -33,7 +34,7 @@ export class DiskBudget {
       const bytes = diskLow ? 0 : spentBytes + (diskFreeBytes - reservedBytes) / COPIES / members.length;
       this.#limits.set(name, {
         bytes,
-        why: `the disk of ${name} has only ${Math.round(diskFreeBytes / MIB)} MiB free`,
+        why: `the disk of ${name} has only ${formatSize(diskFreeBytes)} free`,
       });
     }
     this.#limit = [...this.#limits.values()].sort((a, b) => a.bytes - b.bytes)[0] ?? this.#limit;

@@ -29,15 +29,13 @@ import type { QueueArguments, Texts } from "./access.js";
 async function dataOf(context: Context, argv: QueueArguments & Texts<"data">): Promise<unknown> {
   const argument = argv.data === undefined ? "-" : nonEmptyText("DATA", argv.data);
   const text = argument === "-" ? await readText(dataInput(argv, context)) : argument;
-  try {
-    return JSON.parse(text.replace(/^\uFEFF/, ""), (_, value: unknown) => {
-      if (typeof value !== "number" || Math.abs(value) <= Number.MAX_SAFE_INTEGER) return value;
-      throw usageError("DATA has a number that JavaScript cannot hold exactly: write it as a string");
-    });
-  } catch (error) {
-    if (error instanceof CliError) throw error;
-    throw usageError(`DATA must be JSON, such as '{"to":"ann"}' or '"a text"'`);
-  }
+  const { inexactNumbersIn, parsed } = await import("@raftkv/client/internal");
+  const json = Buffer.from(text.trim());
+  const data = parsed(json);
+  if (data === undefined) throw usageError(`DATA must be JSON, such as '{"to":"ann"}' or '"a text"'`);
+  if (inexactNumbersIn(json).length > 0)
+    throw usageError("DATA has a number that JavaScript cannot hold exactly: write it as a string");
+  return data;
 }
 
 export async function add(

@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import type { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
+import { NOT_TEXT } from "@raftkv/base";
 import type { Client } from "@raftkv/client";
 import type { Argv } from "yargs";
 import { dataInput } from "../../connect/login.js";
@@ -95,11 +96,13 @@ async function runThroughOutages(
   }
 }
 
-/** A compressed log or a snapshot would be cut at its newline bytes, and lose the carriage returns before them. */
-function refuseBinaryFile(firstLine: Buffer | undefined): void {
-  const kind = firstLine === undefined ? null : kindOf(firstLine);
-  if (kind !== null && (kind.id === "snapshot" || firstLine?.includes(0) === true))
-    throw usageError(`standard input is ${kind.says}: --verbatim appends it line by line`, "BAD_INPUT");
+/** A binary file, or text in UTF-16, would be cut at its newline bytes, and lose the carriage returns before them. */
+function refuseBinaryFile(firstLine: Buffer = Buffer.alloc(0)): void {
+  const kind = kindOf(firstLine);
+  const hasUtf16Mark = /^(?:fffe|feff)/.test(firstLine.toString("hex", 0, 2));
+  if (kind?.id !== "snapshot" && kind?.id !== "gzip" && !firstLine.includes(0) && !hasUtf16Mark) return;
+  const what = kind === null ? NOT_TEXT : `is ${kind.says}`;
+  throw usageError(`standard input ${what}; --verbatim appends it line by line`, "BAD_INPUT");
 }
 
 async function beginReading(

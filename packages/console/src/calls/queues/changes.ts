@@ -7,6 +7,7 @@ import {
   PRIORITIES,
   del,
   hasData,
+  inexactNumbersIn,
   jobWrites,
   pageOf,
   parsed,
@@ -108,7 +109,7 @@ const addJob = defineCall({
     if (delayMs > TTL_MS_MAX) throw new Refusal("INVALID_ARGUMENT", "the delay may be ten years at most");
     if (parsed(data) === undefined)
       throw new Refusal("INVALID_VALUE", 'the data must be JSON, such as {"to":"ann"} or "a text"');
-    if (hasInexactNumber(data))
+    if (inexactNumbersIn(data).length > 0)
       throw new Refusal(
         "INVALID_VALUE",
         "the data has a number that JavaScript cannot hold exactly: write it as a string",
@@ -211,18 +212,6 @@ async function readWithHolds<T>(
   const size = pageOf({ limits: () => user.service.limits });
   while (holds.length > 0) await commitEach(user, holds.splice(0, size));
   return readQueue(user, given, (queue) => read(queue, []));
-}
-
-/** Returns whether the JSON, outside its strings, has an unsafe integer or a number that overflows. */
-function hasInexactNumber(json: Buffer): boolean {
-  const numbers =
-    json
-      .toString()
-      .replace(/"[^"\\]*(?:\\.[^"\\]*)*"/g, "")
-      .match(/[\d.]+(?:e[+-]?\d+)?/gi) ?? [];
-  return numbers.some(
-    (text) => Number(text) > (/^\d+$/.test(text) ? Number.MAX_SAFE_INTEGER : Number.MAX_VALUE),
-  );
 }
 
 /** Returns a new entry name for a job that is due at `dueMs`. Names of the same due time sort in creation order. */

@@ -1,10 +1,10 @@
+import { formatSize } from "@raftkv/base";
 import { timeLeftText } from "../../base/lag.js";
 import type { Logger } from "../../log-lines/logger.js";
 
 const REPORT_EVERY_MS = 10_000;
 /** No progress is shown before this time. Reads can wait for so short a transfer, and its rate predicts little. */
 const FIRST_REPORT_MS = 1_000;
-const MIB = 1024 * 1024;
 
 /** The progress of a snapshot that this member receives. */
 export class Arrival {
@@ -42,8 +42,8 @@ export class Arrival {
     if (this.#verifiedRecords > 0)
       return `receiving a snapshot: it has arrived, and ${this.#verifiedRecords} of its records are verified`;
     // Without a usable estimate or rate, only the amount received can be reported.
-    if (bytes === 0 || bytes >= total) return `receiving a snapshot: ${Math.round(bytes / MIB)} MiB so far`;
+    if (bytes === 0 || bytes >= total) return `receiving a snapshot: ${formatSize(bytes)} so far`;
     const left = timeLeftText((tookMs * (total - bytes)) / bytes / 1_000);
-    return `receiving a snapshot: ${Math.floor((100 * bytes) / total)}% of ${Math.ceil(total / MIB)} MiB, ${left}`;
+    return `receiving a snapshot: ${Math.floor((100 * bytes) / total)}% of ${formatSize(total)}, ${left}`;
   }
 }

@@ -1,3 +1,4 @@
+import { formatSize } from "@raftkv/base";
 import type { StateMachine } from "@raftkv/fsm";
 import type { Store } from "@raftkv/store";
 import { clearTimeout, performance, setTimeout } from "@raftkv/base/timers";
@@ -69,7 +70,7 @@ export class HistoryMonitor {
     const alarm =
       keepMs === 0 && bytes >= ALARM_BYTES && 2 * bytes > storeBytes
         ? `history has no limit, and is about ${Math.round((100 * bytes) / storeBytes)} % of a store of ` +
-          `${Math.round(storeBytes / MIB)} MiB; to keep one hour of it, run: raftkv admin history 1h`
+          `${formatSize(storeBytes)}; to keep one hour of it, run: raftkv admin history 1h`
         : null;
     return { keepMs, source, bytes, storeBytes, alarm };
   }

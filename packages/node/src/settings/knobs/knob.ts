@@ -1,3 +1,4 @@
+import { parseSize } from "@raftkv/base";
 import { millisecondsOf } from "../../base/duration.js";
 
 export const KIB = 1024;
@@ -17,8 +18,6 @@ export interface Knob {
   readonly description: string;
 }
 
-const BYTE_UNITS: Readonly<Record<string, number>> = { b: 1, kib: KIB, mib: MIB, gib: GIB };
-
 export function knobAllowed(knob: Knob): string {
   const range = `from ${knob.min} to ${knob.max}`;
   const zero = knob.zero === undefined ? "" : `, or ${knob.zero}`;
@@ -37,10 +36,8 @@ export function parseKnob(knob: Knob, text: string): number | null {
 }
 
 function numberOf(knob: Knob, text: string): number {
-  const [, digits, unit] = /^(\d{1,15})\s*([a-z]*)$/i.exec(text) ?? [];
-  if (unit === "") return Number(digits);
+  if (/^\d{1,15}$/.test(text)) return Number(text);
   if (knob.unit === "ms") return millisecondsOf(text);
   if (knob.unit === "seconds") return millisecondsOf(text) / 1_000;
-  const factor = knob.unit === "bytes" ? BYTE_UNITS[unit?.toLowerCase() ?? ""] : undefined;
-  return Number(digits) * (factor ?? Number.NaN);
+  return knob.unit === "bytes" ? parseSize(text) : Number.NaN;
 }

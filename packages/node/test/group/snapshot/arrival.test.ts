@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { Arrival } from "../../../dist/group/snapshot/arrival.js";
 import { SILENT } from "../../support/silent-logger.js";
 
-// `Arrival` describes the progress of an incoming snapshot, here of an estimated 10 MiB. Each row has the amount
+// `Arrival` describes the progress of an incoming snapshot, here of an estimated 10.0 MiB. Each row has the amount
 // received, the time since the start, and the expected text.
 
 const MIB = 1024 * 1024;
@@ -10,11 +10,11 @@ const MIB = 1024 * 1024;
 describe("Arrival", () => {
   for (const [mebibytes, nowMs, text] of [
     [5, 999, null],
-    [0, 1_000, "0 MiB so far"],
-    [10, 1_000, "10 MiB so far"],
-    [2, 1_000, "20% of 10 MiB, about 4s left"],
-    [5, 119_000, "50% of 10 MiB, about 119s left"],
-    [5, 120_000, "50% of 10 MiB, about 2m left"],
+    [0, 1_000, "0 B so far"],
+    [10, 1_000, "10.0 MiB so far"],
+    [2, 1_000, "20% of 10.0 MiB, about 4s left"],
+    [5, 119_000, "50% of 10.0 MiB, about 119s left"],
+    [5, 120_000, "50% of 10.0 MiB, about 2m left"],
   ] as const)
     it(`says ${text ?? "nothing"} after ${nowMs} ms`, () => {
       const arrival = new Arrival(SILENT, 0);
