@@ -1,5 +1,5 @@
-import { LineCounter, isAlias, isMap, isScalar, parseAllDocuments } from "yaml";
-import type { Alias, ParsedNode, Scalar, YAMLMap } from "yaml";
+import { Composer, Lexer, LineCounter, Parser, isAlias, isMap, isScalar } from "yaml";
+import type { Alias, CST, ParsedNode, Scalar, YAMLMap } from "yaml";
 import {
   DEPTH_MAX,
   Extent,
@@ -30,12 +30,11 @@ export function parseYaml(text: string, warn: (text: string) => void, document: 
   const lineAt = (at: number): number => lines.linePos(at).line;
   const documents: { line: number; contents: ParsedNode }[] = [];
   // The library's own search for repeated keys takes quadratic time.
-  const options = { schema: "failsafe", uniqueKeys: false, lineCounter: lines, prettyErrors: false };
-  for (const { contents, errors } of parseAllDocuments(text, options)) {
+  const composer = new Composer({ schema: "failsafe", uniqueKeys: false });
+  for (const { contents, errors } of composer.compose(tokensOf(text, lines), true, text.length)) {
     const [error] = errors;
     if (error !== undefined) {
       const line = lineAt(error.pos[0]);
-      if (error.code === "RESOURCE_EXHAUSTION") throw tooDeep(line);
       if (error.code === "TAG_RESOLVE_FAILED") throw badLine(line, TAG_MESSAGE);
       // The library's message may go on with a part of the value.
       throw badLine(line, `is not YAML: ${error.message.split(/: | \\/)[0]}`);
@@ -46,6 +45,18 @@ export function parseYaml(text: string, warn: (text: string) => void, document: 
   const root = chosenDocument(documents, document);
   if (root === undefined) return { kind: "object", line: 1, members: new Map() };
   return new Converter(lineAt, warn).tree(root.contents, root.line, 1);
+}
+
+/** Drives the parser token by token, because `parseAllDocuments` needs gigabytes for a file of brackets. */
+function* tokensOf(text: string, lines: LineCounter): Generator<CST.Token> {
+  const parser = new Parser(lines.addNewLine);
+  lines.addNewLine(0);
+  for (const lexeme of new Lexer().lex(text)) {
+    yield* parser.next(lexeme);
+    // The stack also holds the document and a scalar.
+    if (parser.stack.length > DEPTH_MAX + 2) throw tooDeep(lines.lineStarts.length);
+  }
+  yield* parser.end();
 }
 
 function untypedScalar(text: string, line: number): Tree {

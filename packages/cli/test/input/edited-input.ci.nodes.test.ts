@@ -170,9 +170,9 @@ describe("input that somebody edited or saved on Windows", () => {
     for (const [input, says] of [
       [
         `{"then":[${put},{"op":"del","prefix":"\\ud800"}]}`,
-        "then[1]: prefix has half of a surrogate pair, \\ud800",
+        "then[1]: it has half of a surrogate pair, \\ud800",
       ],
-      [`{"then":[{"op":"put","key":"a","value":"\\udfff"}]}`, "then[0]: value has half of a surrogate pair"],
+      [`{"then":[{"op":"put","key":"a","value":"\\udfff"}]}`, "then[0]: it has half of a surrogate pair"],
       [
         `{"if":[{"key":"a","target":"version","relation":">","operand":0}],"if":[],"then":[${put}]}`,
         'the field "if" twice',

@@ -24,11 +24,11 @@ describe("input far beyond a limit", () => {
     }
   });
 
-  it("is refused in a .env file, with its line", async () => {
+  it("is refused in a .env file, with its key", async () => {
     writeFileSync(join(cwd(), "a.env"), `A=1\nK="${long}"\n`);
     const { code, err } = await run(["config", "apply", "a.env", "--into", "a/"]);
-    expect(err).to.contain("line 2 has a quoted value");
-    expect(code).to.equal(2);
+    expect(err).to.contain('the key "a/K"');
+    expect(code).to.equal(5);
   });
 
   it("is refused under /kv, in the form of its other errors", async () => {
