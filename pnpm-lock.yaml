@@ -170,6 +170,9 @@ importers:
 
   bench:
     dependencies:
+      '@raftkv/chaos':
+        specifier: workspace:*
+        version: link:../packages/chaos
       '@raftkv/cli':
         specifier: workspace:*
         version: link:../packages/cli
@@ -179,9 +182,15 @@ importers:
       '@raftkv/etcd':
         specifier: workspace:*
         version: link:../packages/etcd
+      '@raftkv/launcher':
+        specifier: workspace:*
+        version: link:../packages/launcher
       '@raftkv/node':
         specifier: workspace:*
         version: link:../packages/node
+      '@raftkv/server':
+        specifier: workspace:*
+        version: link:../packages/server
       '@raftkv/store':
         specifier: workspace:*
         version: link:../packages/store
@@ -223,6 +232,28 @@ importers:
         specifier: workspace:*
         version: link:../../tests/kit
 
+  packages/chaos:
+    dependencies:
+      '@raftkv/base':
+        specifier: workspace:*
+        version: link:../base
+      '@raftkv/client':
+        specifier: workspace:*
+        version: link:../client
+      '@raftkv/launcher':
+        specifier: workspace:*
+        version: link:../launcher
+      '@raftkv/node':
+        specifier: workspace:*
+        version: link:../node
+      '@raftkv/server':
+        specifier: workspace:*
+        version: link:../server
+    devDependencies:
+      '@raftkv/kit':
+        specifier: workspace:*
+        version: link:../../tests/kit
+
   packages/checker:
     devDependencies:
       '@raftkv/kit':
@@ -240,18 +271,21 @@ importers:
       '@raftkv/base':
         specifier: workspace:*
         version: link:../base
+      '@raftkv/chaos':
+        specifier: workspace:*
+        version: link:../chaos
       '@raftkv/client':
         specifier: workspace:*
         version: link:../client
-      '@raftkv/console':
-        specifier: workspace:*
-        version: link:../console
       '@raftkv/etcd':
         specifier: workspace:*
         version: link:../etcd
       '@raftkv/http':
         specifier: workspace:*
         version: link:../http
+      '@raftkv/launcher':
+        specifier: workspace:*
+        version: link:../launcher
       '@raftkv/node':
         specifier: workspace:*
         version: link:../node
@@ -283,12 +317,18 @@ importers:
         specifier: ^18.2.0
         version: 18.2.0
     devDependencies:
+      '@raftkv/console':
+        specifier: workspace:*
+        version: link:../console
       '@raftkv/kit':
         specifier: workspace:*
         version: link:../../tests/kit
       '@raftkv/protocol':
         specifier: workspace:*
         version: link:../protocol
+      '@raftkv/server':
+        specifier: workspace:*
+        version: link:../server
       '@types/cli-progress':
         specifier: ^3.11.6
         version: 3.11.6
@@ -421,6 +461,25 @@ importers:
         specifier: workspace:*
         version: link:../../tests/kit
 
+  packages/launcher:
+    dependencies:
+      '@raftkv/base':
+        specifier: workspace:*
+        version: link:../base
+      '@raftkv/client':
+        specifier: workspace:*
+        version: link:../client
+      '@raftkv/node':
+        specifier: workspace:*
+        version: link:../node
+      '@raftkv/server':
+        specifier: workspace:*
+        version: link:../server
+    devDependencies:
+      '@raftkv/kit':
+        specifier: workspace:*
+        version: link:../../tests/kit
+
   packages/node:
     dependencies:
       '@raftkv/base':
@@ -509,6 +568,25 @@ importers:
         specifier: ^1.10.8
         version: 1.10.8
 
+  packages/server:
+    dependencies:
+      '@raftkv/client':
+        specifier: workspace:*
+        version: link:../client
+      '@raftkv/console':
+        specifier: workspace:*
+        version: link:../console
+      '@raftkv/etcd':
+        specifier: workspace:*
+        version: link:../etcd
+      '@raftkv/node':
+        specifier: workspace:*
+        version: link:../node
+    devDependencies:
+      '@raftkv/kit':
+        specifier: workspace:*
+        version: link:../../tests/kit
+
   packages/store:
     dependencies:
       '@raftkv/base':
@@ -566,6 +644,9 @@ importers:
       '@raftkv/protocol':
         specifier: workspace:*
         version: link:../../packages/protocol
+      '@raftkv/server':
+        specifier: workspace:*
+        version: link:../../packages/server
       '@raftkv/store':
         specifier: workspace:*
         version: link:../../packages/store
@@ -616,6 +697,9 @@ importers:
 
   tests/jepsen-lite:
     dependencies:
+      '@raftkv/chaos':
+        specifier: workspace:*
+        version: link:../../packages/chaos
       '@raftkv/checker':
         specifier: workspace:*
         version: link:../../packages/checker
@@ -646,6 +730,9 @@ importers:
       '@raftkv/protocol':
         specifier: workspace:*
         version: link:../../packages/protocol
+      '@raftkv/server':
+        specifier: workspace:*
+        version: link:../../packages/server
       '@raftkv/store':
         specifier: workspace:*
         version: link:../../packages/store

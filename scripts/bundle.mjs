@@ -9,9 +9,12 @@ import { BUNDLE, PAGE, PAGE_SOURCES, pageFiles, setupFiles } from "./build.mjs";
 
 const CLI = resolve("packages/cli/dist");
 const MAIN = join(CLI, "main.js");
-const NODE_MODULES = ["server/node.js", "embed/child.js", "commands/node.js", "main.js"].map((path) =>
-  join(CLI, path),
-);
+const NODE_MODULES = [
+  "server/dist/node",
+  "launcher/dist/embed/child",
+  "cli/dist/commands/node",
+  "cli/dist/main",
+].map((path) => resolve(`packages/${path}.js`));
 /** These libraries have native code or are optional, so they are loaded from node_modules. */
 const EXTERNAL = ["level", "bufferutil", "utf-8-validate"];
 /** yargs needs these only to lay out a help text, and they load Unicode tables. Each exports one function. */

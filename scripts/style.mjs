@@ -19,7 +19,10 @@ const MAY_IMPORT = {
   etcd: ["protocol", "node", "fsm", "store"],
   http: ["client"],
   console: ["protocol", "node", "fsm", "store", "client"],
-  cli: ["node", "etcd", "console", "client", "http"],
+  server: ["node", "etcd", "console", "client"],
+  launcher: ["server", "node", "client"],
+  chaos: ["launcher", "server", "node", "client"],
+  cli: ["chaos", "launcher", "server", "node", "etcd", "client", "http"],
 };
 const mayImport = (folder) => (folder === "base" ? [] : [...MAY_IMPORT[folder], "base"]);
 const OURS = /^(?:raft-ts|@raftkv\/.+)$/;

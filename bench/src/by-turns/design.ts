@@ -1,6 +1,6 @@
 // `npm run bench design`: what FSM_SYNC_MODE, the appender's pipeline and the log writer's modes gain.
 import { join } from "node:path";
-import { startNode } from "@raftkv/cli";
+import { startNode } from "@raftkv/launcher";
 import { connect } from "@raftkv/client";
 import { compileShim } from "@raftkv/power-loss/compile";
 import { PowerLossDisk } from "@raftkv/power-loss/disk";
@@ -9,7 +9,7 @@ import { rate, spread } from "../report/format.js";
 import { median, ratioOf } from "../report/summary.js";
 import { ratioCell } from "../report/tables.js";
 import { addressesOf, inTurns, withFolder } from "../running.js";
-import { homeIn, raftkv, raftkvWith } from "../sides/raftkv.js";
+import { RAFTKV, homeIn, raftkv, raftkvWith } from "../sides/raftkv.js";
 import { waitFor } from "../sides/servers.js";
 import { measureAppends } from "../wal/appends.js";
 import { measureRaw } from "../wal/raw-disk.js";
@@ -80,7 +80,9 @@ function restartSeconds(turns: Turns, mode: string, shim: string): Promise<numbe
     const beganMs = performance.now();
     // The nodes restart without the simulated disk, which would slow them down.
     const env = { ...process.env, FSM_SYNC_MODE: mode };
-    await Promise.all(names.map((name) => startNode(homeIn(folder), name, RESTART_LIMIT_MS, env)));
+    await Promise.all(
+      names.map((name) => startNode(homeIn(folder), name, RESTART_LIMIT_MS, { program: RAFTKV, env })),
+    );
     for (const name of names) await waitFor(`${name}'s restart`, () => running.isServing(name), limit);
     const seconds = (performance.now() - beganMs) / 1000;
     const client = await connect({ endpoints: addressesOf(running) });

@@ -1,6 +1,6 @@
 // The delayed links run on a thread of their own, so that the load does not lengthen their delay.
 import { parentPort, workerData } from "node:worker_threads";
-import { Door, Link } from "@raftkv/cli/internal/chaos";
+import { Door, Link } from "@raftkv/server/proxy";
 
 /** This is more than either store keeps in flight, so only their own windows limit them. */
 const WINDOW_BYTES = 256 * 1024 * 1024;

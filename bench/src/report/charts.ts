@@ -1,4 +1,4 @@
-import { escapeHtml } from "@raftkv/cli/internal/chaos";
+import { escapeHtml } from "@raftkv/chaos";
 import type { SideName } from "../sides/side.js";
 
 const WIDTH = 520;

@@ -1,4 +1,4 @@
-import { escapeHtml } from "@raftkv/cli/internal/chaos";
+import { escapeHtml } from "@raftkv/chaos";
 import { barsChart, linesChart } from "./charts.js";
 import type { Series } from "./charts.js";
 import { costTable, describeMachine, latencyTable, memoryTable, speedTable } from "./tables.js";

@@ -12,7 +12,7 @@ import {
   startNode,
   stopNodes,
   waitUntilServing,
-} from "@raftkv/cli";
+} from "@raftkv/launcher";
 import { scrape } from "../meters/scrape.js";
 import { versionOf } from "./go.js";
 import { SideError } from "./side.js";
@@ -73,6 +73,9 @@ export function raftkvByCommand(build: Build): Side {
   };
 }
 
+/** The command of this checkout. */
+export const RAFTKV = fileURLToPath(new URL("../../../packages/cli/bin/raftkv.cjs", import.meta.url));
+
 /** Returns the path of the script that the build installs as `raftkv`. */
 export function commandOf({ checkout }: Build): string {
   const manifest = readFileSync(join(checkout, "package.json"), "utf8");
@@ -114,7 +117,11 @@ async function startRaftkv(
   });
   try {
     if (build === null) {
-      const started = await startCluster(home, { nodes, clientPort: 0, peerPort: 0 }, env);
+      const started = await startCluster(
+        home,
+        { nodes, clientPort: 0, peerPort: 0 },
+        { program: RAFTKV, env },
+      );
       await waitUntilServing(started, { limitMs: START_LIMIT_MS, signal });
     } else {
       const flags = ["--detach", `--dir=${home}`, `--nodes=${nodes}`, "--client-port=0", "--peer-port=0"];
@@ -137,7 +144,7 @@ async function startRaftkv(
       signal: (name, kind) => signalNode(home, name, kind),
       restart: async (name) => {
         if (build !== null) throw new SideError("a node that the command started cannot be restarted here");
-        await startNode(home, name, START_LIMIT_MS, env);
+        await startNode(home, name, START_LIMIT_MS, { program: RAFTKV, env });
       },
       address,
       isServing: async (name) => (await probeReady(address(name), PROBE_TIMEOUT_MS)).ok,

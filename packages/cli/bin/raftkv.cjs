@@ -8,7 +8,7 @@ if (process.argv[2] === "node" || !process.argv.includes("--")) process.env.UV_T
 for (const signal of ["SIGUSR1", "SIGUSR2"]) process.on(signal, () => undefined);
 // A launcher that loads this file must not run a second time.
 if (require.main === module && process.argv[2] === "node" && process.argv[3] === "start")
-  require("./node-process.cjs").restartTuned();
+  require("@raftkv/launcher/node-process").restartTuned();
 // In a source checkout, `raftkv` first brings the build up to date. Programs that run this file by its path skip that.
 const stamp = `${__dirname}/../../../scripts/checkout/stamp.cjs`;
 if (process.argv[1].endsWith("/raftkv") && require("node:fs").existsSync(stamp))

@@ -5,9 +5,9 @@ const path = require("node:path");
 
 module.exports = [
   () => require("./raftkv.cjs"),
-  () => require("../dist/embed/embedded-node.js"),
+  () => require("../../launcher/dist/embed/embedded-node.js"),
   // The bundle finds its page and its libraries beside the unbundled modules.
-  () => require("../dist/embed/child.js"),
+  () => require("@raftkv/launcher/embed/child"),
   () => require("level"),
   path.join(__dirname, "../dist/bundle"),
   // The path of the file lock's native code is computed in a way that no tracer follows.

@@ -3,11 +3,10 @@
 // A command's handler does not run inside yargs. It only records its action, which runs after the parsing.
 import { readFileSync } from "node:fs";
 import type { Argv } from "yargs";
+import type { Action, Chosen, Context } from "@raftkv/base/command";
+import { EXIT, EXIT_MEANINGS, reportOf, usageError } from "@raftkv/base/command";
 import { recoverBytes, revealed } from "./input/arguments.js";
 import { COMMANDS, loadCommands } from "./commands.js";
-import type { Action, Chosen, Context } from "./base/context.js";
-import { reportOf, usageError } from "./base/errors.js";
-import { EXIT, EXIT_MEANINGS } from "./base/exit-codes.js";
 import { groupCommands } from "./output/command-groups.js";
 import { Examples } from "./output/example-text.js";
 import { showKeyOption } from "./input/key-option.js";

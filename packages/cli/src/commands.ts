@@ -1,5 +1,5 @@
 import type { Argv } from "yargs";
-import type { Chosen, Heading } from "./base/context.js";
+import type { Chosen, Heading } from "@raftkv/base/command";
 
 /** Registers a command with the parser. */
 export type Build = (parser: Argv, chosen: Chosen, heading: Heading) => Argv;

@@ -1,9 +1,9 @@
 // The command's entry point. `bin/raftkv.cjs` runs first and configures Node.js.
 import { endLookupsWith } from "@raftkv/client/internal/names";
+import { HEEDED_SIGNALS, IGNORES_HANGUP, endAsFirstProcessBy, hasHandler } from "@raftkv/launcher";
+import { EXIT } from "@raftkv/base/command";
 import { runCommandLine } from "./command-line.js";
 import { inheritedDescriptors } from "./base/descriptors.js";
-import { HEEDED_SIGNALS, IGNORES_HANGUP, endAsFirstProcessBy, hasHandler } from "./base/ending-signals.js";
-import { EXIT } from "./base/exit-codes.js";
 import { standardInput } from "./input/standard-input.js";
 import { needsReader } from "./output/reader-gone.js";
 

@@ -1,6 +1,7 @@
 // This entry point does not load the node, so that unit tests stay cheap. Clusters come from `@raftkv/kit/cluster`.
 export { atExit } from "./at-exit.js";
 export { pemFile } from "./certificates.js";
+export { directoryForEachTest } from "./directory-for-each-test.js";
 export { temporaryDirectory } from "./directory.js";
 export { codeOf, failure } from "./failure.js";
 export { forwarder } from "./forwarder.js";

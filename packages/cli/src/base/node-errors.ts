@@ -1,6 +1,5 @@
 import { exitCodeOf } from "@raftkv/node/configuration";
-import { CliError } from "./errors.js";
-import { isExitCode } from "./exit-codes.js";
+import { CliError, isExitCode } from "@raftkv/base/command";
 
 /** Runs `body`, and converts the node package's typed errors to CliErrors with the node's exit codes. */
 export async function withNodeErrors<T>(body: () => Promise<T>): Promise<T> {

@@ -1,5 +1,5 @@
 import type { Argv } from "yargs";
-import type { Chosen } from "../base/context.js";
+import type { Chosen } from "@raftkv/base/command";
 import { readPointOptions } from "../connect/read-point.js";
 import { backupOptions } from "../input/backup-source.js";
 import { keyRangeOptions } from "../input/key-arguments.js";

@@ -3,26 +3,27 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Client, Lease, RaftKvError } from "@raftkv/client";
 import { visible } from "@raftkv/node/visible-text";
 import type { Argv } from "yargs";
-import type { Chosen, Context, Heading } from "../base/context.js";
-import { untilSignalled } from "../base/ending-signals.js";
-import { usageError } from "../base/errors.js";
-import { EXIT } from "../base/exit-codes.js";
-import type { ExitCode } from "../base/exit-codes.js";
-import { DiskBudget } from "./bench/disk-budget.js";
-import { KEYS_PER_CALLER, REQUESTS_PER_PUT, runLoad } from "./bench/load.js";
-import type { Load } from "./bench/load.js";
-import { Meter } from "./bench/meter.js";
-import type { Figures } from "./bench/meter.js";
-import { Registers, Violation } from "./bench/registers.js";
-import type { Register } from "./bench/registers.js";
+import type { Chosen, Context, ExitCode, Heading } from "@raftkv/base/command";
+import { untilSignalled } from "@raftkv/launcher";
+import { EXIT, formatDuration, usageError } from "@raftkv/base/command";
+import {
+  DiskBudget,
+  KEYS_PER_CALLER,
+  Meter,
+  REQUESTS_PER_PUT,
+  Registers,
+  Violation,
+  runLoad,
+} from "@raftkv/chaos/load";
+import type { Figures, Load, Register } from "@raftkv/chaos/load";
 import { withClient } from "../connect/cluster-request.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
 import { findEndpoints } from "../connect/endpoints.js";
 import { latestLogin } from "../connect/login.js";
 import { readNodeRows } from "../connect/node-table.js";
-import { findTls } from "../connect/tls.js";
+import { findTls } from "../connect/tls-options.js";
 import { textArgument } from "../input/byte-text.js";
-import { formatDuration, parseDuration } from "../input/duration.js";
+import { parseDuration } from "../input/duration.js";
 import { wholeNumber } from "../input/numbers.js";
 import { endpointOptions, jsonOption, textOption, timeoutOption } from "../input/shared-options.js";
 import { say, sayJson } from "../output/output.js";

@@ -1,26 +1,22 @@
 // Defines `raftkv chaos`, which tests a scratch cluster, and optionally the user's program, under injected faults. This
-// file turns the flags into a `Plan`, has chaos/run.ts carry it out, and prints the verdict as text, JSON or a page.
+// file turns the flags into a `Plan`, has @raftkv/chaos carry it out, and prints the verdict as text, JSON or a page.
 import { randomInt } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { UNSEEN, shellWord, visible } from "@raftkv/node/visible-text";
 import type { Argv } from "yargs";
-import type { Chosen, Context, Heading } from "../base/context.js";
-import { untilSignalled } from "../base/ending-signals.js";
-import { usageError } from "../base/errors.js";
-import { EXIT } from "../base/exit-codes.js";
-import { FAULTS } from "../chaos/faults.js";
-import { CRASH, PROGRAM_FAULTS } from "../chaos/program-faults.js";
-import { at } from "../chaos/pauses.js";
+import { untilSignalled } from "@raftkv/launcher";
+import { CRASH, FAULTS, PROGRAM_FAULTS, at, isProgramFault, renderPage } from "@raftkv/chaos";
+import type { Plan } from "@raftkv/chaos";
+import type { Chosen, Context, Heading } from "@raftkv/base/command";
+import { EXIT, counted, usageError } from "@raftkv/base/command";
+import type { Run } from "@raftkv/chaos/run";
+import { BIN } from "../connect/caller.js";
 import { textArgument } from "../input/byte-text.js";
 import { parseDuration } from "../input/duration.js";
-import { counted, wholeNumber } from "../input/numbers.js";
+import { wholeNumber } from "../input/numbers.js";
 import { flagOption, jsonOption, textOption } from "../input/shared-options.js";
 import { say, sayJson } from "../output/output.js";
-import { renderPage } from "./chaos/page.js";
-import { isProgramFault } from "./chaos/plan.js";
-import type { Plan } from "./chaos/plan.js";
-import type { Run } from "./chaos/run.js";
 
 const NODES_MAX = 7;
 const SEED_MAX = 2 ** 32 - 1;
@@ -109,6 +105,7 @@ function planOf({ cwd }: Context, argv: ChaosArguments, afterDashes: readonly st
   const timeMs =
     hasProgram && argv.time === undefined ? null : parseDuration("--time", argv.time ?? DEFAULT_TIME);
   return {
+    raftkv: BIN,
     seed,
     nodes,
     timeMs,
@@ -260,7 +257,7 @@ async function chaos(context: Context, json: boolean, plan: Plan, signal: AbortS
   } catch (error) {
     throw usageError(`--report cannot be written: ${(error as Error).message}`);
   }
-  const { Run } = await import("./chaos/run.js");
+  const { Run } = await import("@raftkv/chaos/run");
   // A run notices only later signals, so one that came while its code was loading ends the command here.
   signal.throwIfAborted();
   const run = new Run(context, plan, {

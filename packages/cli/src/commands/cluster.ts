@@ -1,18 +1,25 @@
 import { realpathSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import type { Argv } from "yargs";
+import {
+  DEFAULT_DIRECTORY,
+  findCluster,
+  findLeader,
+  findPaused,
+  findRunning,
+  isPaused,
+  isRunning,
+  killNode,
+  parseSignal,
+  requireCluster,
+  stopNodes,
+} from "@raftkv/launcher";
+import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
+import { CliError, EXIT } from "@raftkv/base/command";
+import { callerOf } from "../connect/caller.js";
 import { unescapeText } from "../input/arguments.js";
-import { DEFAULT_DIRECTORY, findCluster, requireCluster } from "../cluster-dir/directory.js";
-import { findLeader, findPaused, findRunning, killNode, parseSignal } from "../cluster/kill.js";
-import { isRunning } from "../cluster-dir/running.js";
-import { isPaused } from "../cluster-dir/process.js";
-import { stopNodes } from "../cluster/stop.js";
-import type { Chosen, Context } from "../base/context.js";
 import { directoryArgument } from "../input/directory-argument.js";
 import { parseDuration } from "../input/duration.js";
-import { CliError } from "../base/errors.js";
-import { EXIT } from "../base/exit-codes.js";
-import type { ExitCode } from "../base/exit-codes.js";
 import { wholeNumber } from "../input/numbers.js";
 import { say, sayJson, sayTable } from "../output/output.js";
 import { bringBack, stoppedNodes } from "./cluster/start-node.js";
@@ -209,7 +216,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
         if (name === "leader")
           name =
             (signal === "SIGCONT" ? findPaused(directory) : null) ??
-            (await findLeader(directory, context.env));
+            (await findLeader(directory, callerOf(context)));
         // All signals are sent before the first wait, so the nodes get them at once.
         const kills = (name === "all" ? findRunning(directory) : [name]).map(async (one) => ({
           name: one,

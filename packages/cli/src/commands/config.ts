@@ -1,5 +1,5 @@
 import type { Argv } from "yargs";
-import type { Chosen } from "../base/context.js";
+import type { Chosen } from "@raftkv/base/command";
 import { applyCommand } from "./config/apply.js";
 import { runCommand } from "./config/run.js";
 import { showCommand } from "./config/show.js";

@@ -1,13 +1,11 @@
 import type { Argv } from "yargs";
+import { untilSignalled } from "@raftkv/launcher";
+import type { Chosen, Context, ExitCode, Heading } from "@raftkv/base/command";
+import { EXIT, usageError } from "@raftkv/base/command";
 import { textArgument } from "../input/byte-text.js";
 import { withClient } from "../connect/cluster-request.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
-import type { Chosen, Context, Heading } from "../base/context.js";
 import { parseDuration } from "../input/duration.js";
-import { untilSignalled } from "../base/ending-signals.js";
-import { usageError } from "../base/errors.js";
-import { EXIT } from "../base/exit-codes.js";
-import type { ExitCode } from "../base/exit-codes.js";
 import { lineOf } from "../input/key-value-text.js";
 import { marginOf, marginOption } from "../lock/margin.js";
 import { bytesFields, sayChunk } from "../output/output.js";

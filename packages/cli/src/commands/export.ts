@@ -1,12 +1,10 @@
 import type { Argv } from "yargs";
+import type { Chosen, Context, ExitCode, Heading } from "@raftkv/base/command";
+import { EXIT, counted, usageError } from "@raftkv/base/command";
 import { withClient } from "../connect/cluster-request.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
 import { readPointOf, readPointOptions, revisionOf } from "../connect/read-point.js";
 import type { ReadPointArguments } from "../connect/read-point.js";
-import type { Chosen, Context, Heading } from "../base/context.js";
-import { usageError } from "../base/errors.js";
-import { EXIT } from "../base/exit-codes.js";
-import type { ExitCode } from "../base/exit-codes.js";
 import { contentsOf } from "../export/export-format.js";
 import { whatWasMissed } from "../export/missed-keys.js";
 import type { Exported } from "../export/missed-keys.js";
@@ -16,7 +14,6 @@ import type { BackupArguments } from "../input/backup-source.js";
 import { argumentBytes } from "../input/byte-text.js";
 import { keyRangeOf, keyRangeOptions } from "../input/key-arguments.js";
 import type { KeyArguments } from "../input/key-arguments.js";
-import { counted } from "../input/numbers.js";
 import { toEtcdOptions } from "../migration/options.js";
 import type { ToEtcdArguments } from "../migration/options.js";
 import { requireReader } from "../output/reader-gone.js";
@@ -48,7 +45,7 @@ async function run(context: Context, argv: ExportArguments): Promise<ExitCode> {
       throw usageError("--to-etcd copies the present, so it takes no --snapshot, --revision or --at");
     // An unset variable would make --replace delete all other keys.
     if (key === "") throw usageError("KEY is empty: leave it out to copy all keys");
-    await (await import("../migration/export-command.js")).exportToEtcd(context, argv, span);
+    await (await import("./migration/export.js")).exportToEtcd(context, argv, span);
     return EXIT.done;
   }
   if (argv.replace || (argv.toCacert ?? argv.toCert ?? argv.toKey ?? argv.toUser) !== undefined)

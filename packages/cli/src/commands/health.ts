@@ -1,13 +1,11 @@
 // `raftkv health` prints a row for each node, and passes only if every member of the cluster is ready.
 import type { Argv } from "yargs";
+import type { Chosen, Context, ExitCode, Heading } from "@raftkv/base/command";
+import { CliError, EXIT } from "@raftkv/base/command";
 import { judgeNode } from "../connect/node-health.js";
 import type { Health } from "../connect/node-health.js";
-import type { Chosen, Context, Heading } from "../base/context.js";
 import { parseDuration } from "../input/duration.js";
 import { findEndpoints, namedCluster, stoppedHint } from "../connect/endpoints.js";
-import { CliError } from "../base/errors.js";
-import { EXIT } from "../base/exit-codes.js";
-import type { ExitCode } from "../base/exit-codes.js";
 import { requireAccess, requireOneCluster, readNodeRows } from "../connect/node-table.js";
 import type { NodeRow } from "../connect/node-table.js";
 import { throughOf, warningsOf } from "../connect/node-warnings.js";
@@ -15,7 +13,7 @@ import { requireOneProcess } from "../connect/one-process.js";
 import { sayJson, sayTable } from "../output/output.js";
 import { findLogin } from "../connect/login.js";
 import { markSetupFounded } from "../setup/keep-current.js";
-import { findTls } from "../connect/tls.js";
+import { findTls } from "../connect/tls-options.js";
 import { clusterOptions } from "../input/shared-options.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
 

@@ -2,13 +2,11 @@
 // running etcd (--from-etcd) and from configuration files (--format) are in migration/ and formats/.
 import type { Client } from "@raftkv/client";
 import type { Argv } from "yargs";
+import type { Chosen, Context, ExitCode, Heading } from "@raftkv/base/command";
+import { CliError, EXIT, counted, usageError } from "@raftkv/base/command";
 import { withClient } from "../connect/cluster-request.js";
 import { findEndpoints } from "../connect/endpoints.js";
 import { dataInput } from "../connect/login.js";
-import type { Chosen, Context, Heading } from "../base/context.js";
-import { CliError, usageError } from "../base/errors.js";
-import { EXIT } from "../base/exit-codes.js";
-import type { ExitCode } from "../base/exit-codes.js";
 import { contentsOf } from "../export/export-format.js";
 import { exportOfEtcdJson } from "../export/etcd-json.js";
 import { BATCH_KEYS, KeyBatches } from "../export/key-batches.js";
@@ -22,7 +20,7 @@ import { isStandardInput } from "../input/standard-input.js";
 import { ExportReader } from "../export/export-reader.js";
 import { openInput } from "../input/named-input.js";
 import type { NamedInput } from "../input/named-input.js";
-import { counted, wholeNumber } from "../input/numbers.js";
+import { wholeNumber } from "../input/numbers.js";
 import { say, sayJson } from "../output/output.js";
 import { ProgressBar } from "../output/progress-bar.js";
 import { clusterOptions, flagOption, textOption } from "../input/shared-options.js";
@@ -108,7 +106,7 @@ function refuseConflictingOptions(argv: ImportArguments): void {
 
 async function run(context: Context, argv: ImportArguments): Promise<ExitCode> {
   refuseConflictingOptions(argv);
-  if (wantsEtcd(argv)) return (await import("../migration/import-command.js")).importFromEtcd(context, argv);
+  if (wantsEtcd(argv)) return (await import("./migration/import.js")).importFromEtcd(context, argv);
   const keysMax = argv.batch === undefined ? BATCH_KEYS : wholeNumber("--batch", argv.batch, 1);
   // This call fails early if there is no cluster, before the command waits for its input.
   if (isStandardInput(unescapeText(argv.file)) && !argv.dryRun)

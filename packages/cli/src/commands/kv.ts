@@ -1,5 +1,5 @@
 import type { Argv } from "yargs";
-import type { Chosen } from "../base/context.js";
+import type { Chosen } from "@raftkv/base/command";
 import { delCommand } from "./kv/del.js";
 import { getCommand } from "./kv/get.js";
 import { historyCommand } from "./kv/history.js";

@@ -1,17 +1,15 @@
 import { RaftKvError } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import type { Argv } from "yargs";
-import { CliError, usageError } from "../base/errors.js";
+import { CliError, EXIT, counted, formatDuration, usageError } from "@raftkv/base/command";
+import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
 import { encodedBytes, textArgument } from "../input/byte-text.js";
 import type { Encoding } from "../input/byte-text.js";
 import { withClient } from "../connect/cluster-request.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
-import type { Chosen, Context } from "../base/context.js";
-import { formatDuration, parseDuration } from "../input/duration.js";
-import { EXIT } from "../base/exit-codes.js";
-import type { ExitCode } from "../base/exit-codes.js";
+import { parseDuration } from "../input/duration.js";
 import { lineOf } from "../input/key-value-text.js";
-import { counted, leaseId } from "../input/numbers.js";
+import { leaseId } from "../input/numbers.js";
 import { bytesFields, say, sayJson, sayTable } from "../output/output.js";
 import { clusterOptions, encodingOption, flagOption, textOption } from "../input/shared-options.js";
 

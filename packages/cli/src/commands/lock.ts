@@ -1,13 +1,12 @@
 import type { Lock } from "@raftkv/client";
 import type { Argv } from "yargs";
+import { untilSignalled } from "@raftkv/launcher";
+import type { Chosen, Context, Heading } from "@raftkv/base/command";
+import { CliError, EXIT, usageError } from "@raftkv/base/command";
 import { textArgument } from "../input/byte-text.js";
 import { withClient } from "../connect/cluster-request.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
-import type { Chosen, Context, Heading } from "../base/context.js";
 import { parseDuration } from "../input/duration.js";
-import { untilSignalled } from "../base/ending-signals.js";
-import { CliError, usageError } from "../base/errors.js";
-import { EXIT } from "../base/exit-codes.js";
 import { Reservation, keepRemovingOverdue, removeOverdue } from "../lock/at-least.js";
 import { wholeNumber } from "../input/numbers.js";
 import { marginOf, marginOption } from "../lock/margin.js";

@@ -1,5 +1,5 @@
-import { isLoopback } from "../base/address.js";
-import type { Tls } from "../connect/tls.js";
+import { isLoopback } from "@raftkv/launcher";
+import type { Tls } from "@raftkv/launcher";
 
 /** Returns the TLS flags for a new member. A cluster that uses TLS for clients is assumed to use it for peers too. */
 function certificateFlags({ cert }: Tls): readonly string[] {

@@ -1,19 +1,17 @@
 import type { Client, MemberInfo } from "@raftkv/client";
 import type { Argv } from "yargs";
-import { isWildcard, normalAddress } from "../base/address.js";
+import { isWildcard, normalAddress } from "@raftkv/launcher";
+import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
+import { EXIT, usageError } from "@raftkv/base/command";
 import { unescapeText } from "../input/arguments.js";
 import { clientFile } from "../connect/client-folder.js";
 import { withClient } from "../connect/cluster-request.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
-import type { Chosen, Context } from "../base/context.js";
-import { usageError } from "../base/errors.js";
-import { EXIT } from "../base/exit-codes.js";
-import type { ExitCode } from "../base/exit-codes.js";
 import { kindOf, missingDataVoters } from "../input/member-kind.js";
 import { startLine } from "./member-start.js";
 import { say, sayJson, sayTable } from "../output/output.js";
 import { keepSetupCurrent } from "../setup/keep-current.js";
-import { findTls } from "../connect/tls.js";
+import { findTls } from "../connect/tls-options.js";
 import { clusterOptions, flagOption, textOption } from "../input/shared-options.js";
 
 interface MemberArguments extends ClusterOptions {

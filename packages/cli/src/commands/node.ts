@@ -11,14 +11,11 @@ import {
 import type { RawNodeOptions } from "@raftkv/node/configuration";
 import { shellWord, visible } from "@raftkv/node/visible-text";
 import type { Argv, Options } from "yargs";
+import { EMBEDDED_VARIABLE, usesTerminal } from "@raftkv/launcher";
+import type { Action, Chosen, Context, ExitCode } from "@raftkv/base/command";
+import { CliError, EXIT } from "@raftkv/base/command";
 import { unescapeText } from "../input/arguments.js";
-import type { Action, Chosen, Context } from "../base/context.js";
-import { EMBEDDED_VARIABLE } from "../embed/channel.js";
-import { CliError } from "../base/errors.js";
-import { EXIT } from "../base/exit-codes.js";
-import type { ExitCode } from "../base/exit-codes.js";
 import { withNodeErrors } from "../base/node-errors.js";
-import { usesTerminal } from "../base/nohup.js";
 import { say, sayTable } from "../output/output.js";
 import { flagOption, textOption } from "../input/shared-options.js";
 
@@ -141,8 +138,8 @@ export function run(context: Context, raw: RawNodeOptions): Promise<never> {
       (await import("@raftkv/node/internal/light")).prioritizeStandardError(context.env);
     const options = parseNodeOptions(raw, context.env);
     if (context.env[EMBEDDED_VARIABLE] === "1")
-      return (await import("../embed/child.js")).runEmbedded(options);
-    const { runNode } = await import("../server/node.js");
+      return (await import("@raftkv/launcher/embed/child")).runEmbedded(options);
+    const { runNode } = await import("@raftkv/server");
     return runNode(options, { settingsText: settingsText(raw) });
   });
 }

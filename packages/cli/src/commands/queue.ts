@@ -1,5 +1,5 @@
 import type { Argv } from "yargs";
-import type { Chosen } from "../base/context.js";
+import type { Chosen } from "@raftkv/base/command";
 import { clusterOptions, flagOption, textOption } from "../input/shared-options.js";
 import { add, pause, promote, purge, remove, resume, retry, unschedule } from "./queue/change.js";
 import { JOB_STATES, get, jobs, list, show, status } from "./queue/look.js";

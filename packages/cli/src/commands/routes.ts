@@ -1,8 +1,8 @@
 import type { Argv } from "yargs";
+import type { Chosen } from "@raftkv/base/command";
+import { EXIT } from "@raftkv/base/command";
 import { shownBytes } from "../input/byte-text.js";
 import { withClient } from "../connect/cluster-request.js";
-import type { Chosen } from "../base/context.js";
-import { EXIT } from "../base/exit-codes.js";
 import { bytesFields, sayJson, sayTable } from "../output/output.js";
 import { clusterOptions, encodingOption } from "../input/shared-options.js";
 

@@ -1,5 +1,5 @@
 import type { Argv } from "yargs";
-import type { Chosen } from "../base/context.js";
+import type { Chosen } from "@raftkv/base/command";
 import {
   endpointOptions,
   flagOption,

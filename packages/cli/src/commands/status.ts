@@ -1,10 +1,8 @@
 import type { Argv } from "yargs";
-import type { Chosen, Context, Heading } from "../base/context.js";
+import type { Chosen, Context, ExitCode, Heading } from "@raftkv/base/command";
+import { CliError, EXIT } from "@raftkv/base/command";
 import { parseDuration } from "../input/duration.js";
 import { findEndpoints, namedCluster, stoppedHint } from "../connect/endpoints.js";
-import { CliError } from "../base/errors.js";
-import { EXIT } from "../base/exit-codes.js";
-import type { ExitCode } from "../base/exit-codes.js";
 import { requireAccess, requireOneCluster, readNodeRows } from "../connect/node-table.js";
 import type { NodeRow } from "../connect/node-table.js";
 import { backupLines, warningsOf } from "../connect/node-warnings.js";
@@ -12,7 +10,7 @@ import { requireOneProcess } from "../connect/one-process.js";
 import { fitsTerminal, sayColumns, sayJson, sayTable } from "../output/output.js";
 import type { Cell } from "../output/output.js";
 import { findLogin } from "../connect/login.js";
-import { findTls } from "../connect/tls.js";
+import { findTls } from "../connect/tls-options.js";
 import { endpointOptions, flagOption, jsonOption, timeoutOption } from "../input/shared-options.js";
 
 const HEADS = ["name", "client", "role", "term", "commit", "applied", "revision", "hash"];

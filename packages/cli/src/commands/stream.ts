@@ -1,5 +1,5 @@
 import type { Argv } from "yargs";
-import type { Chosen } from "../base/context.js";
+import type { Chosen } from "@raftkv/base/command";
 import { appendCommand } from "./stream/append.js";
 import { deleteCommand, fenceCommand, trimCommand } from "./stream/change.js";
 import { createCommand } from "./stream/create.js";

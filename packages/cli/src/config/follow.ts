@@ -3,8 +3,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "@raftkv/client";
 import { patiently, willPass } from "@raftkv/client/internal";
 import { visible } from "@raftkv/node/visible-text";
-import type { Context } from "../base/context.js";
-import { CliError } from "../base/errors.js";
+import type { Context } from "@raftkv/base/command";
+import { CliError } from "@raftkv/base/command";
 import { COPIES, LOCK_ENTRY } from "./fleet/keys.js";
 import { isOfQueue } from "./stored.js";
 

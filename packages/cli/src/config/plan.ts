@@ -1,4 +1,4 @@
-import { usageError } from "../base/errors.js";
+import { usageError } from "@raftkv/base/command";
 import type { ExportEntry } from "../export/export-reader.js";
 import { quoted } from "../export/naming.js";
 import { idOf, isOfQueue } from "./stored.js";

@@ -1,15 +1,13 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { del, put } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import { CliError, usageError } from "../base/errors.js";
-import { EXIT } from "../base/exit-codes.js";
+import { CliError, EXIT, counted, usageError } from "@raftkv/base/command";
 import type { ExportEntry } from "../export/export-reader.js";
 import { KeyBatches } from "../export/key-batches.js";
 import type { KeyChange } from "../export/key-batches.js";
 import { inUnusedBranch } from "../export/key-changes.js";
 import { isRefusal, quoted } from "../export/naming.js";
 import { operationsLimit } from "../export/operations-limit.js";
-import { counted } from "../input/numbers.js";
 import { guarded } from "./guard.js";
 import type { Guarded } from "./guard.js";
 import { planOf } from "./plan.js";

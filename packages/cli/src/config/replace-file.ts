@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { open, rename, rm, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { usageError } from "../base/errors.js";
+import { usageError } from "@raftkv/base/command";
 import { linkTarget } from "../base/link-target.js";
 
 /** Settings hold passwords, so only the owner may read a new file. */

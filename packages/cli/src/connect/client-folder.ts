@@ -1,7 +1,7 @@
 // RAFTKV_CLIENT_DIR names a client folder, as written by `raftkv setup`. Flags and the other variables override its files.
 import { join } from "node:path";
-import type { Context } from "../base/context.js";
-import { usageError } from "../base/errors.js";
+import type { Context } from "@raftkv/base/command";
+import { usageError } from "@raftkv/base/command";
 import { fileArgument } from "../input/directory-argument.js";
 import { readTextFile } from "../input/text-file.js";
 

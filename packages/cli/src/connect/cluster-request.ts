@@ -1,17 +1,16 @@
 import { hostname, userInfo } from "node:os";
 import type { Client, ConnectOptions } from "@raftkv/client";
-import type { Context } from "../base/context.js";
+import type { Context, ExitCode } from "@raftkv/base/command";
+import { inOptions } from "@raftkv/launcher";
+import { CliError, EXIT, isExitCode } from "@raftkv/base/command";
 import { parseDuration } from "../input/duration.js";
 import { findEndpoints, namedCluster, stoppedHint, wantedCluster } from "./endpoints.js";
 import type { ClusterIdArgument } from "./endpoints.js";
-import { CliError } from "../base/errors.js";
-import { EXIT, isExitCode } from "../base/exit-codes.js";
-import type { ExitCode } from "../base/exit-codes.js";
 import { findLogin, withLoginHint } from "./login.js";
 import type { LoginArguments } from "./login.js";
 import { PasswordSource } from "./password-source.js";
-import { findTls, inOptions } from "./tls.js";
-import type { TlsArguments } from "./tls.js";
+import { findTls } from "./tls-options.js";
+import type { TlsArguments } from "./tls-options.js";
 
 /** The largest frame size that a node can be configured for, so that the command accepts any node's frames. */
 const FRAME_BYTES_MAX = 384 * 1024 * 1024;

@@ -3,10 +3,9 @@
 import { dirname, resolve } from "node:path";
 import { parseEndpointList } from "@raftkv/client/endpoints";
 import { shellWord } from "@raftkv/node/visible-text";
+import { clusterIdIn, findCluster, readCluster, requireCluster, runningNodes } from "@raftkv/launcher";
+import { usageError } from "@raftkv/base/command";
 import { unescapeText } from "../input/arguments.js";
-import { clusterIdIn, findCluster, readCluster, requireCluster } from "../cluster-dir/directory.js";
-import { runningNodes } from "../cluster-dir/running.js";
-import { usageError } from "../base/errors.js";
 import { CLIENT_DIR, clientFile, readEndpoints } from "./client-folder.js";
 
 const VARIABLES = ["RAFTKV_ENDPOINTS", CLIENT_DIR];

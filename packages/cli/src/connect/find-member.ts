@@ -1,11 +1,8 @@
 // Finds a route to a member: directly, or relayed by a node that has already answered, called the entrance.
 import { setTimeout as pause } from "node:timers/promises";
 import type { NodeStatus } from "@raftkv/node";
-import { Late, statusAlong } from "./probe.js";
-import type { Probe, Question } from "./probe.js";
-import { normalAddress } from "../base/address.js";
-import { RelayRefused } from "./route.js";
-import type { Route } from "./route.js";
+import { Late, RelayRefused, normalAddress, statusAlong } from "@raftkv/launcher";
+import type { Probe, Question, Route } from "@raftkv/launcher";
 
 /**
  * The direct attempt gets this head start over the relayed one. It cannot be awaited in full, because an address behind

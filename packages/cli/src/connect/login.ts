@@ -1,22 +1,17 @@
 import { statSync } from "node:fs";
 import type { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Context } from "../base/context.js";
-import { usageError } from "../base/errors.js";
+import type { Context } from "@raftkv/base/command";
+import { formatDuration, usageError } from "@raftkv/base/command";
+import type { Login } from "@raftkv/launcher";
 import { unescapeText } from "../input/arguments.js";
 import { isStandardInput } from "../input/standard-input.js";
 import { fileArgument } from "../input/directory-argument.js";
-import { formatDuration } from "../input/duration.js";
 import { askPassword, readPassword } from "../input/password.js";
 
 export interface LoginArguments {
   readonly user?: string | undefined;
   readonly passwordFile?: string | undefined;
-}
-
-export interface Login {
-  readonly user: string;
-  readonly password: string;
 }
 
 /** How long to wait for a rotated password to reach its file. Kubernetes can take 90 seconds to update a secret. */

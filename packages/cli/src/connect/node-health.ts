@@ -3,12 +3,11 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { CONDITIONS } from "@raftkv/node/internal/light";
 import type { Answers } from "@raftkv/node/internal/light";
+import { httpRequest, probeOk, probeReason } from "@raftkv/launcher";
+import type { HttpAnswer, Probe, Question, Route } from "@raftkv/launcher";
 import type { NodeRow } from "./node-table.js";
 import type { Sighting } from "./one-process.js";
 import { askReached, reachedIn } from "./own-answer.js";
-import { httpRequest, probeOk, probeReason } from "./probe.js";
-import type { HttpAnswer, Probe, Question } from "./probe.js";
-import type { Route } from "./route.js";
 
 /** Members that have just started connect to each other within this time. */
 const CONNECT_MS = 1_000;

@@ -1,17 +1,12 @@
 // Collects the status of each node as a row, for commands such as `status`, `health` and `top`.
 import type { NodeStatus, StatusMember } from "@raftkv/node";
-import { normalAddress } from "../base/address.js";
-import { statusAlong } from "./probe.js";
-import type { Denial } from "./probe.js";
+import { normalAddress, statusAlong } from "@raftkv/launcher";
+import type { Denial, Login, Route, Tls } from "@raftkv/launcher";
+import { CliError, EXIT, usageError } from "@raftkv/base/command";
 import type { Endpoint } from "./endpoints.js";
 import { findAt, findMember } from "./find-member.js";
 import type { Entrance, Found } from "./find-member.js";
 import { withLoginHint } from "./login.js";
-import type { Login } from "./login.js";
-import type { Route } from "./route.js";
-import { CliError, usageError } from "../base/errors.js";
-import { EXIT } from "../base/exit-codes.js";
-import type { Tls } from "./tls.js";
 
 /** The most keys for which `quick` hashes a store. Hashing 20,000 keys takes about half a second. */
 const QUICKLY_HASHED_KEYS = 20_000;

@@ -1,12 +1,10 @@
 // Finds two processes that answer for one member, as after the old machines of a moved cluster have booted (R41).
-import { CliError } from "../base/errors.js";
-import { EXIT } from "../base/exit-codes.js";
+import { CliError, EXIT } from "@raftkv/base/command";
+import { httpRequest, statusAlong } from "@raftkv/launcher";
+import type { Question, Route } from "@raftkv/launcher";
 import type { NodeRow } from "./node-table.js";
 import { REACHED, clientOf, reachedIn } from "./own-answer.js";
 import type { Identity } from "./own-answer.js";
-import { httpRequest, statusAlong } from "./probe.js";
-import type { Question } from "./probe.js";
-import type { Route } from "./route.js";
 
 /** A load balancer may need several requests to lead to the same process again. */
 const LOOKS_MAX = 12;

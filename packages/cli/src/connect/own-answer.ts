@@ -1,10 +1,8 @@
 // Gets a member's condition from that member itself, although an address may lead to another node each time (C30).
 import type { NodeStatus } from "@raftkv/node";
-import { normalAddress } from "../base/address.js";
+import { fieldsOf, httpRequest, normalAddress } from "@raftkv/launcher";
+import type { HttpAnswer, Probe, Question, Route } from "@raftkv/launcher";
 import type { NodeRow } from "./node-table.js";
-import { fieldsOf, httpRequest } from "./probe.js";
-import type { HttpAnswer, Probe, Question } from "./probe.js";
-import type { Route } from "./route.js";
 
 /** A node of 0.12.0 or newer adds its condition and its identity, `node`, to the answer. */
 export const REACHED = "/reached?identify=true";

@@ -1,6 +1,7 @@
-import type { Context } from "../base/context.js";
+import type { Context } from "@raftkv/base/command";
+import type { Login } from "@raftkv/launcher";
 import { awaitNewPassword, hasPasswordFile, latestLogin } from "./login.js";
-import type { Login, LoginArguments } from "./login.js";
+import type { LoginArguments } from "./login.js";
 
 /**
  * Supplies a client's password, and rereads the password file for every login. When a password is rotated, the cluster

@@ -1,15 +1,14 @@
 import { setTimeout as pause } from "node:timers/promises";
-import type { Context } from "../base/context.js";
-import { CliError } from "../base/errors.js";
-import { EXIT } from "../base/exit-codes.js";
+import type { Context } from "@raftkv/base/command";
+import { CliError, EXIT } from "@raftkv/base/command";
+import { httpRequest, probeReason } from "@raftkv/launcher";
 import { parseDuration } from "../input/duration.js";
 import type { ClusterOptions } from "./cluster-request.js";
 import { findEndpoints, namedCluster } from "./endpoints.js";
 import { findLogin } from "./login.js";
 import { readNodeRows, requireAccess, requireOneCluster } from "./node-table.js";
 import type { NodeRow } from "./node-table.js";
-import { httpRequest, probeReason } from "./probe.js";
-import { findTls } from "./tls.js";
+import { findTls } from "./tls-options.js";
 
 const ASK_AGAIN_MS = 100;
 

@@ -1,8 +1,8 @@
 // The options `--revision` and `--at`, which name the state that a command reads.
 import type { Client } from "@raftkv/client";
 import type { Argv } from "yargs";
-import type { Output } from "../base/context.js";
-import { usageError } from "../base/errors.js";
+import type { Output } from "@raftkv/base/command";
+import { usageError } from "@raftkv/base/command";
 import { parseLastMoment, shownMoment } from "../input/moment.js";
 import { wholeNumber } from "../input/numbers.js";
 import { textOption } from "../input/shared-options.js";

@@ -1,5 +1,5 @@
 import { shellWord, visible } from "@raftkv/node/visible-text";
-import type { Context } from "../base/context.js";
+import type { Context } from "@raftkv/base/command";
 import { unescapeText } from "../input/arguments.js";
 import { INVISIBLE_START } from "../input/text.js";
 import type { ClusterOptions } from "./cluster-request.js";

@@ -3,8 +3,8 @@ import { get as getPlain } from "node:http";
 import { get as getSecure } from "node:https";
 import { connect } from "node:net";
 import { lookupBy, systemLookup } from "@raftkv/client/internal/names";
-import type { Context } from "../base/context.js";
-import { usageError } from "../base/errors.js";
+import type { Context } from "@raftkv/base/command";
+import { usageError } from "@raftkv/base/command";
 
 /** No address is remembered, because another program may answer there once the name is gone. */
 const lookup = lookupBy((host) => systemLookup(host, false));

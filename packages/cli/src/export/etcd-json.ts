@@ -1,10 +1,9 @@
 import { Readable } from "node:stream";
 import { NOT_TEXT, decodeText } from "@raftkv/base";
-import { usageError } from "../base/errors.js";
-import type { CliError } from "../base/errors.js";
+import { counted, usageError } from "@raftkv/base/command";
+import type { CliError } from "@raftkv/base/command";
 import { endLine, headLine } from "./export-format.js";
 import { base64Bytes } from "../input/byte-text.js";
-import { counted } from "../input/numbers.js";
 import { readValue } from "../input/standard-input.js";
 import type { NamedInput } from "../input/named-input.js";
 import type { Fields } from "./line-fields.js";

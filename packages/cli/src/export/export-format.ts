@@ -1,8 +1,8 @@
+import { counted } from "@raftkv/base/command";
 import { badLine, bytesIn, countIn, field } from "./line-fields.js";
 import type { Fields } from "./line-fields.js";
 import { RECORD_FIELDS, STREAM_FIELDS, parseStreamLine } from "./stream-lines.js";
 import type { RecordLine, StreamLine } from "./stream-lines.js";
-import { counted } from "../input/numbers.js";
 import type { FoundKey } from "../input/key-value-text.js";
 
 // An export is JSON lines: a header, one line for each key, stream and record, and an end line with counts.

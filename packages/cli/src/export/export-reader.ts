@@ -1,9 +1,9 @@
+import { counted } from "@raftkv/base/command";
 import { LINE_FIELDS, parseExportLine } from "./export-format.js";
 import type { FurtherCounts } from "./export-format.js";
 import { badLine, fieldsOf } from "./line-fields.js";
 import type { RecordLine, StreamLine } from "./stream-lines.js";
 import { linesOf } from "../input/lines.js";
-import { counted } from "../input/numbers.js";
 import { SeenKeys } from "../input/seen-keys.js";
 import type { Fields } from "./line-fields.js";
 

@@ -1,6 +1,6 @@
 import type { Client, ExpiringKey, KeyValue } from "@raftkv/client";
 import { expiringKeysAt } from "@raftkv/client/internal";
-import { counted } from "../input/numbers.js";
+import { counted } from "@raftkv/base/command";
 import { isIn, nameOf, unlessTooOld } from "./chunks.js";
 import type { Span } from "./chunks.js";
 

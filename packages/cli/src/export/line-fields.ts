@@ -1,5 +1,5 @@
-import { usageError } from "../base/errors.js";
-import type { CliError } from "../base/errors.js";
+import { usageError } from "@raftkv/base/command";
+import type { CliError } from "@raftkv/base/command";
 import { repeatedField } from "../input/repeated-field.js";
 import { bytesField } from "../input/byte-text.js";
 import { textOf } from "../output/output.js";

@@ -1,6 +1,5 @@
 import type { Client, RaftKvError, Stream, StreamInfo, StreamWriter } from "@raftkv/client";
-import { CliError } from "../base/errors.js";
-import { EXIT } from "../base/exit-codes.js";
+import { CliError, EXIT } from "@raftkv/base/command";
 import { isRefusal, naming, quoted } from "./naming.js";
 import type { RecordLine, StreamLine } from "./stream-lines.js";
 

@@ -1,6 +1,6 @@
 import type { Client } from "@raftkv/client";
-import type { Context } from "../base/context.js";
-import { usageError } from "../base/errors.js";
+import type { Context } from "@raftkv/base/command";
+import { counted, usageError } from "@raftkv/base/command";
 import { withClient } from "../connect/cluster-request.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
 import type { ExportEntry } from "../export/export-reader.js";
@@ -13,7 +13,6 @@ import { operationsLimit } from "../export/operations-limit.js";
 import { bytesOf } from "../input/arguments.js";
 import { withSlash } from "../input/key-arguments.js";
 import type { NamedInput } from "../input/named-input.js";
-import { counted } from "../input/numbers.js";
 import { say, sayChunk, sayJson } from "../output/output.js";
 import { ProgressBar } from "../output/progress-bar.js";
 import type { Format } from "./formats.js";

@@ -1,8 +1,7 @@
 import { NOT_TEXT, decodeText } from "@raftkv/base";
 import { streamOfKey } from "@raftkv/client";
-import type { Output } from "../base/context.js";
-import { CliError, usageError } from "../base/errors.js";
-import { EXIT } from "../base/exit-codes.js";
+import type { Output } from "@raftkv/base/command";
+import { CliError, EXIT, usageError } from "@raftkv/base/command";
 import type { ExportEntry } from "../export/export-reader.js";
 import { quoted } from "../export/naming.js";
 import type { NamedInput } from "../input/named-input.js";

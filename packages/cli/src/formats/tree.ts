@@ -1,6 +1,5 @@
 // JSON and YAML are both read into this tree, which keeps each value's line and its text as typed.
-import { CliError, usageError } from "../base/errors.js";
-import { EXIT } from "../base/exit-codes.js";
+import { CliError, EXIT, usageError } from "@raftkv/base/command";
 
 export const DEPTH_MAX = 64;
 /** A tree takes about 200 bytes of memory for each value. A key in Consul's export has four values. */

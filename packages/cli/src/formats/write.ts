@@ -1,7 +1,6 @@
 // Writes settings as a file that the readers of this folder turn back into exactly the same settings.
 import { decodeText } from "@raftkv/base";
-import { CliError } from "../base/errors.js";
-import { EXIT } from "../base/exit-codes.js";
+import { CliError, EXIT } from "@raftkv/base/command";
 import { assignmentsOf } from "./env.js";
 import { parseJson } from "./json.js";
 import { DEPTH_MAX, JSON_LITERAL, valueOf } from "./tree.js";

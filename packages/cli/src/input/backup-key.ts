@@ -1,8 +1,8 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { keyFileOf, openConfigFile } from "@raftkv/node/internal/light";
-import type { Context } from "../base/context.js";
-import { usageError } from "../base/errors.js";
+import type { Context } from "@raftkv/base/command";
+import { usageError } from "@raftkv/base/command";
 import { unescapeText } from "./arguments.js";
 import { fileArgument } from "./directory-argument.js";
 

@@ -9,11 +9,9 @@ import type { ClusterBackup, Fetched, Point, Work } from "@raftkv/node/internal"
 import { locationOf } from "@raftkv/node/internal/light";
 import { visible } from "@raftkv/node/visible-text";
 import type { Argv } from "yargs";
-import type { Context } from "../base/context.js";
-import { removingAfterwards } from "../base/ending-signals.js";
-import { CliError, usageError } from "../base/errors.js";
-import { EXIT } from "../base/exit-codes.js";
-import type { ExitCode } from "../base/exit-codes.js";
+import type { Context, ExitCode } from "@raftkv/base/command";
+import { removingAfterwards } from "@raftkv/launcher";
+import { CliError, EXIT, usageError } from "@raftkv/base/command";
 import { withNodeErrors } from "../base/node-errors.js";
 import { bytesProgress } from "../output/progress-lines.js";
 import { unescapeText } from "./arguments.js";

@@ -1,7 +1,7 @@
 import { ConfigurationError, demandMounted, directoryPath, filePath } from "@raftkv/node/files";
+import type { Context } from "@raftkv/base/command";
+import { usageError } from "@raftkv/base/command";
 import { unescapeText } from "./arguments.js";
-import type { Context } from "../base/context.js";
-import { usageError } from "../base/errors.js";
 
 type World = Pick<Context, "cwd">;
 

@@ -1,9 +1,6 @@
 import { millisecondsOf } from "@raftkv/node/duration";
+import { DURATION_MS_MAX, usageError } from "@raftkv/base/command";
 import { unescapeText } from "./arguments.js";
-import { usageError } from "../base/errors.js";
-
-/** The longest delay that a timer supports. Node.js fires a timer of 2^31 ms or more immediately (J). */
-export const DURATION_MS_MAX = 2 ** 31 - 1;
 
 /** Parses a duration from 1 ms to 24 days, such as `500ms`, `5s`, `1.5m` or `1h30m`, into milliseconds. */
 export function parseDuration(option: string, escaped: string): number {
@@ -13,17 +10,6 @@ export function parseDuration(option: string, escaped: string): number {
   throw usageError(
     `${option} is "${text}", but must be a time from 1ms to 24 days, in ms, s, m, h or d, as in 500ms, 5s, 1.5m, 24d`,
   );
-}
-
-/** Formats a duration with at most two decimals, in a form that `parseDuration` accepts: 90_000 becomes "1.5m". */
-export function formatDuration(durationMs: number): string {
-  if (durationMs < 1_000) return `${durationMs}ms`;
-  if (durationMs < 60_000) return `${hundredths(durationMs / 1_000)}s`;
-  return `${hundredths(durationMs / 60_000)}m`;
-}
-
-function hundredths(value: number): number {
-  return Math.round(value * 100) / 100;
 }
 
 const DAY_MS = 86_400_000;

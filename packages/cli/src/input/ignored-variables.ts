@@ -1,7 +1,7 @@
 // A variable that is misspelt has no effect, so a command may reach another cluster than the user meant.
 import { mistakenName } from "@raftkv/client/internal/names";
-import type { Context } from "../base/context.js";
-import { usageError } from "../base/errors.js";
+import type { Context } from "@raftkv/base/command";
+import { usageError } from "@raftkv/base/command";
 
 /** The variables of a connection, without `RAFTKV_`. */
 const NAMES = "ENDPOINTS CLIENT_DIR CLUSTER_ID CACERT CERT KEY USER PASSWORD_FILE".split(" ");

@@ -1,10 +1,10 @@
 import type { Range } from "@raftkv/client";
 import type { Argv } from "yargs";
+import { usageError } from "@raftkv/base/command";
 import { argumentBytes, shownBytes } from "./byte-text.js";
 import type { Encoding } from "./byte-text.js";
 import { flagOption } from "./shared-options.js";
 import { INVISIBLE_START } from "./text.js";
-import { usageError } from "../base/errors.js";
 
 export interface KeyArguments {
   readonly key: string;

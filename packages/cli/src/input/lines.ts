@@ -1,6 +1,5 @@
 import { NOT_TEXT, decodeText } from "@raftkv/base";
-import { CliError, usageError } from "../base/errors.js";
-import { EXIT } from "../base/exit-codes.js";
+import { CliError, EXIT, usageError } from "@raftkv/base/command";
 
 const LF = 10;
 const CR = 13;

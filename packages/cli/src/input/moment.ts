@@ -1,5 +1,5 @@
 import { AHEAD_MS_MAX, agoMsOf, lastMsOf, momentOf } from "@raftkv/node/internal/moment";
-import { usageError } from "../base/errors.js";
+import { usageError } from "@raftkv/base/command";
 import { unescapeText } from "./arguments.js";
 
 export { meansYesterday } from "@raftkv/node/internal/moment";

@@ -1,10 +1,9 @@
 import { open, readdir, stat } from "node:fs/promises";
 import { Readable, pipeline } from "node:stream";
+import type { Context } from "@raftkv/base/command";
+import { CliError, EXIT, usageError } from "@raftkv/base/command";
 import { unescapeText } from "./arguments.js";
-import type { Context } from "../base/context.js";
 import { fileArgument } from "./directory-argument.js";
-import { CliError, usageError } from "../base/errors.js";
-import { EXIT } from "../base/exit-codes.js";
 import { HEAD_BYTES, describeDirectory, kindOf } from "./file-kinds.js";
 import type { FileKind } from "./file-kinds.js";
 import { chunksOf } from "./lines.js";

@@ -1,5 +1,5 @@
+import { usageError } from "@raftkv/base/command";
 import { unescapeText } from "./arguments.js";
-import { usageError } from "../base/errors.js";
 
 /** Parses a decimal integer of at least `min`. @throws {CliError} USAGE. */
 export function wholeNumber(option: string, escaped: string, min = 0): number {
@@ -25,10 +25,6 @@ export function leaseId(what: string, text: string): number {
   const refusal = whyNoLeaseId(what, text);
   if (refusal !== null) throw usageError(refusal);
   return wholeNumber(what, text, 1);
-}
-
-export function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }
 
 /** Parses a signed integer, or returns null. It accepts U+2212 as the minus sign, which pasted text may contain. */

@@ -2,11 +2,11 @@ import { createReadStream, openSync } from "node:fs";
 import { Writable } from "node:stream";
 import type { Readable } from "node:stream";
 import { NOT_TEXT, decodeText } from "@raftkv/base";
+import { endBy } from "@raftkv/launcher";
+import type { Context } from "@raftkv/base/command";
+import { usageError } from "@raftkv/base/command";
 import { unescapeText } from "./arguments.js";
-import type { Context } from "../base/context.js";
 import { fileArgument } from "./directory-argument.js";
-import { endBy } from "../base/ending-signals.js";
-import { usageError } from "../base/errors.js";
 import { isStandardInput } from "./standard-input.js";
 
 /** The size limit for a password file. The client library enforces a smaller limit on the password itself. */

@@ -1,8 +1,8 @@
 // Decides what each word of a command line is: a command, an option, an option's value, or an operand. A word is taken
 // as typed, or the line is refused with the way to write it. yargs then gets the line in a form that has one reading.
 import { shellWord, visible } from "@raftkv/node/visible-text";
-import type { Context } from "../base/context.js";
-import { usageError } from "../base/errors.js";
+import type { Context } from "@raftkv/base/command";
+import { usageError } from "@raftkv/base/command";
 import { hideWord, unescapeText } from "./arguments.js";
 import { ignoredVariables } from "./ignored-variables.js";
 import { invisibleStart } from "./key-arguments.js";

@@ -1,6 +1,6 @@
 import type { Argv } from "yargs";
+import { DEFAULT_DIRECTORY } from "@raftkv/launcher";
 import { ENCODINGS } from "./byte-text.js";
-import { DEFAULT_DIRECTORY } from "../cluster-dir/directory.js";
 
 export const jsonOption = {
   type: "boolean",

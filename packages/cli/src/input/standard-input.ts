@@ -2,8 +2,7 @@ import { fstatSync } from "node:fs";
 import { Readable } from "node:stream";
 import { isatty } from "node:tty";
 import { NOT_TEXT, decodeText } from "@raftkv/base";
-import { CliError, usageError } from "../base/errors.js";
-import { EXIT } from "../base/exit-codes.js";
+import { CliError, EXIT, usageError } from "@raftkv/base/command";
 import { kindOf } from "./file-kinds.js";
 
 /** The upper bound of a node's `--max-value-bytes`, so no cluster accepts a larger value. */

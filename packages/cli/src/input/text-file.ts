@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { NOT_TEXT, decodeText } from "@raftkv/base";
-import { usageError } from "../base/errors.js";
+import { usageError } from "@raftkv/base/command";
 
 /** Reads a small file of text. @throws {CliError} BAD_INPUT if the file is not text. */
 export function readTextFile(path: string): string {

@@ -1,4 +1,4 @@
-import { usageError } from "../base/errors.js";
+import { usageError } from "@raftkv/base/command";
 import { wholeNumber } from "../input/numbers.js";
 
 /** This duplicates the client's limit, so that checking the command line does not load the client. */

@@ -1,8 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Lock } from "@raftkv/client";
-import type { Context } from "../base/context.js";
-import { Child } from "../child/child.js";
-import { machineMs } from "../child/guard.js";
+import type { Context } from "@raftkv/base/command";
+import { Child, machineMs } from "@raftkv/launcher";
 
 /** The bounds of the interval at which the guard is sent a new deadline. */
 const DEADLINE_INTERVAL_MS = { least: 10, most: 1_000 };

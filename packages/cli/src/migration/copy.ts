@@ -3,8 +3,7 @@
 // of their creation in the source, because locks and queues serve their keys in that order.
 import { KV } from "@raftkv/etcd";
 import type { Id, KeyValue } from "@raftkv/etcd";
-import { CliError } from "../base/errors.js";
-import { EXIT } from "../base/exit-codes.js";
+import { CliError, EXIT } from "@raftkv/base/command";
 import { quoted } from "../export/naming.js";
 import type { Link } from "./link.js";
 

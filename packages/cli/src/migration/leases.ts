@@ -1,8 +1,7 @@
 import type { Client } from "@raftkv/client";
 import { KV, Lease, STATUS, StatusError, leaseNumberOf } from "@raftkv/etcd";
 import type { Id } from "@raftkv/etcd";
-import { CliError } from "../base/errors.js";
-import { EXIT } from "../base/exit-codes.js";
+import { CliError, EXIT } from "@raftkv/base/command";
 import { naming } from "../export/naming.js";
 import { isWithin } from "./all-keys.js";
 import { RETRY_FOR_MS, SMALL_CALL_MS, isEtcdError } from "./link.js";

@@ -2,11 +2,9 @@ import { setTimeout as delay } from "node:timers/promises";
 import { Auth, GrpcClient, KV, STATUS, StatusError } from "@raftkv/etcd";
 import type { CallOptions, Id, Init, Method } from "@raftkv/etcd";
 import { trusting } from "@raftkv/node/files";
-import { splitAddress } from "../base/address.js";
-import { NAMES } from "../connect/names.js";
-import type { Tls } from "../connect/tls.js";
-import { CliError } from "../base/errors.js";
-import { EXIT } from "../base/exit-codes.js";
+import { NAMES, splitAddress } from "@raftkv/launcher";
+import type { Tls } from "@raftkv/launcher";
+import { CliError, EXIT } from "@raftkv/base/command";
 
 /** The keys to copy, as a range in etcd's API. */
 export interface EtcdRange {

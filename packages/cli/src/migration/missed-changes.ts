@@ -1,9 +1,7 @@
 import { Lease } from "@raftkv/etcd";
 import type { Id, KeyValue } from "@raftkv/etcd";
-import { CliError } from "../base/errors.js";
-import { EXIT } from "../base/exit-codes.js";
+import { CliError, EXIT, counted } from "@raftkv/base/command";
 import { quoted } from "../export/naming.js";
-import { counted } from "../input/numbers.js";
 import type { Pair } from "./copy.js";
 import type { Link } from "./link.js";
 

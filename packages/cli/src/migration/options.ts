@@ -1,6 +1,6 @@
 import type { Argv } from "yargs";
+import { usageError } from "@raftkv/base/command";
 import { flagOption, textOption } from "../input/shared-options.js";
-import { usageError } from "../base/errors.js";
 import { bytesOf } from "../input/arguments.js";
 import { wholeNumber } from "../input/numbers.js";
 

@@ -1,13 +1,13 @@
 // Opens the two sides of an import from etcd or an export to it. Both sides are reached through etcd's API, because
 // only that API can grant a lease with a given id.
 import { StatusError, toId } from "@raftkv/etcd";
-import type { Context } from "../base/context.js";
-import { CliError, usageError } from "../base/errors.js";
-import { EXIT } from "../base/exit-codes.js";
+import type { Context } from "@raftkv/base/command";
+import { CliError, EXIT, usageError } from "@raftkv/base/command";
+import { requestOver } from "@raftkv/launcher";
 import type { ClusterOptions } from "../connect/cluster-request.js";
 import { findEndpoints, namedCluster, parseEndpoints, wantedCluster } from "../connect/endpoints.js";
 import { awaitNewPassword, findLogin, latestLogin } from "../connect/login.js";
-import { findTls, latestTls, requestOver } from "../connect/tls.js";
+import { findTls, latestTls } from "../connect/tls-options.js";
 import type { Span } from "../export/chunks.js";
 import { unescapeText } from "../input/arguments.js";
 import { parseDuration } from "../input/duration.js";

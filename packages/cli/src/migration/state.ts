@@ -1,8 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { dirname } from "node:path";
 import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
-import { CliError, usageError } from "../base/errors.js";
-import { EXIT } from "../base/exit-codes.js";
+import { CliError, EXIT, usageError } from "@raftkv/base/command";
 
 const FORMAT = "raftkv-import-1";
 

@@ -1,5 +1,5 @@
 import type { KeyValue } from "@raftkv/etcd";
-import type { Output } from "../base/context.js";
+import type { Output } from "@raftkv/base/command";
 import { Progress } from "../output/progress-lines.js";
 import { allKeys, countKeys } from "./all-keys.js";
 import { roundsOf } from "./copy.js";

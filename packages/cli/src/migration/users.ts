@@ -1,6 +1,6 @@
 import { Auth } from "@raftkv/etcd";
 import type { Permission } from "@raftkv/etcd";
-import { usageError } from "../base/errors.js";
+import { usageError } from "@raftkv/base/command";
 import { isEtcdError } from "./link.js";
 import type { Link } from "./link.js";
 import type { ImportState } from "./state.js";

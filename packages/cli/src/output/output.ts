@@ -1,7 +1,6 @@
 import { once } from "node:events";
 import { visible, visibleLines } from "@raftkv/node/visible-text";
-import type { Output } from "../base/context.js";
-import type { ErrorReport } from "../base/errors.js";
+import type { ErrorReport, Output } from "@raftkv/base/command";
 
 export function say(output: Output, line: string): void {
   output.out.write(`${line}\n`);

@@ -1,6 +1,6 @@
 import { createRequire } from "node:module";
 import type * as CliProgress from "cli-progress";
-import type { Output } from "../base/context.js";
+import type { Output } from "@raftkv/base/command";
 
 const require = createRequire(import.meta.url);
 

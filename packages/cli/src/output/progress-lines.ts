@@ -1,7 +1,7 @@
 import { formatSize } from "@raftkv/base";
+import type { Output } from "@raftkv/base/command";
 import { ProgressBar } from "./progress-bar.js";
 import type { ProgressBarOptions } from "./progress-bar.js";
-import type { Output } from "../base/context.js";
 
 const LINE_EVERY_MS = 5_000;
 

@@ -1,7 +1,7 @@
 import { constants, fstatSync, openSync } from "node:fs";
 import { Socket } from "node:net";
 import type { SocketConstructorOpts } from "node:net";
-import type { Output } from "../base/context.js";
+import type { Output } from "@raftkv/base/command";
 
 const POLL_MS = 250;
 

@@ -10,7 +10,7 @@ import {
   readBackupKeys,
   s3AddressOf,
 } from "@raftkv/node/internal/light";
-import { usageError } from "../base/errors.js";
+import { usageError } from "@raftkv/base/command";
 import { readTextFile } from "../input/text-file.js";
 import { BACKUP_KEY, SETTINGS_FILE, VERIFY_EVERY, installerFiles } from "./folders.js";
 import type { Backup } from "./folders.js";

@@ -2,10 +2,10 @@ import { existsSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import type { MemberInfo } from "@raftkv/client";
 import { visible } from "@raftkv/node/visible-text";
+import type { Context } from "@raftkv/base/command";
 import { clientFile } from "../connect/client-folder.js";
 import { withClient } from "../connect/cluster-request.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
-import type { Context } from "../base/context.js";
 
 /** Returns the setup directory that contains the client folder in use, or null. */
 function setupDirectoryOf(context: Context): string | null {

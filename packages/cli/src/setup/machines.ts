@@ -1,7 +1,7 @@
 import { isIP } from "node:net";
 import { parseMembers } from "@raftkv/node/configuration";
-import { isLoopback, isWildcard, splitAddress } from "../base/address.js";
-import { usageError } from "../base/errors.js";
+import { isLoopback, isWildcard, splitAddress } from "@raftkv/launcher";
+import { usageError } from "@raftkv/base/command";
 
 /** A member of the cluster, and the machine that runs it. An IPv6 host has no brackets here. */
 export interface Machine {

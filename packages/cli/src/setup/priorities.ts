@@ -1,5 +1,5 @@
 import { KNOBS } from "@raftkv/node/configuration";
-import { usageError } from "../base/errors.js";
+import { usageError } from "@raftkv/base/command";
 import { wordsOf } from "./machines.js";
 import type { Machine } from "./machines.js";
 

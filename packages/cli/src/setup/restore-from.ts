@@ -1,7 +1,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { shellWord } from "@raftkv/node/visible-text";
-import type { Context } from "../base/context.js";
-import { usageError } from "../base/errors.js";
+import type { Context } from "@raftkv/base/command";
+import { usageError } from "@raftkv/base/command";
 import { requireLatest, withBackup } from "../input/backup-source.js";
 import type { BackupArguments, OpenBackup } from "../input/backup-source.js";
 import { shownMoment } from "../input/moment.js";

@@ -1,8 +1,8 @@
 import { randomBytes } from "node:crypto";
 import { lstatSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { makeDirectory, removeEmpty } from "../cluster-dir/make-directory.js";
-import { usageError } from "../base/errors.js";
+import { makeDirectory, removeEmpty } from "@raftkv/launcher";
+import { usageError } from "@raftkv/base/command";
 
 /** A folder's files and subfolders, by name. */
 export interface Folder {

@@ -1,12 +1,10 @@
 import type { ClientLoad, HolderRow } from "@raftkv/node/internal/light";
-import { httpRequest, probeMetrics, probeReason } from "../connect/probe.js";
-import type { Probe, Question } from "../connect/probe.js";
+import { httpRequest, probeMetrics, probeReason } from "@raftkv/launcher";
+import type { Login, Probe, Question, Tls } from "@raftkv/launcher";
 import type { Endpoint } from "../connect/endpoints.js";
-import type { Login } from "../connect/login.js";
 import { requireAccess, readNodeRows } from "../connect/node-table.js";
 import type { NodeRow } from "../connect/node-table.js";
 import { throughOf } from "../connect/node-warnings.js";
-import type { Tls } from "../connect/tls.js";
 import { MetricsText } from "./metrics-text.js";
 
 const TOO_OLD = "it runs a version before 0.4.0, which counts no clients: upgrade it";

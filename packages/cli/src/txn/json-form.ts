@@ -1,4 +1,4 @@
-import { usageError } from "../base/errors.js";
+import { usageError } from "@raftkv/base/command";
 import { hasPrefix } from "../input/key-arguments.js";
 import { repeatedField } from "../input/repeated-field.js";
 import { bytesField } from "../input/byte-text.js";

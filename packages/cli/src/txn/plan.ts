@@ -1,8 +1,8 @@
 import type * as clientPackage from "@raftkv/client";
 import type { Client, Operation, Range, Txn } from "@raftkv/client";
 import type { withAll } from "@raftkv/client/internal";
-import { usageError } from "../base/errors.js";
-import type { CliError } from "../base/errors.js";
+import { usageError } from "@raftkv/base/command";
+import type { CliError } from "@raftkv/base/command";
 
 export type Keys = Uint8Array | Range<Uint8Array>;
 

@@ -5,17 +5,16 @@ import { once } from "node:events";
 import { mkdirSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { PATIENCE_MS, closeWithTest, until } from "@raftkv/kit";
+import { PATIENCE_MS, closeWithTest, directoryForEachTest, until } from "@raftkv/kit";
 import { freePorts } from "@raftkv/node";
 import { expect } from "chai";
 import { patient, raftkv } from "../support/captured.js";
-import { temporaryDirectory } from "../support/temporary.js";
 
 const BIN = fileURLToPath(new URL("../../bin/raftkv.cjs", import.meta.url));
 const NAMES = ["n1", "n2", "n3"];
 
 describe("raftkv recover (R37)", () => {
-  const cwd = temporaryDirectory();
+  const cwd = directoryForEachTest();
   const configOf = (name: string) => ["--config", join(cwd(), `raftkv-setup/nodes/${name}/raftkv.yaml`)];
 
   async function run(...args: string[]) {

@@ -2,15 +2,14 @@
 import { mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@raftkv/client";
-import { closeWithTest, until } from "@raftkv/kit";
+import { closeWithTest, directoryForEachTest, until } from "@raftkv/kit";
 import { mountSmallFileSystem } from "@raftkv/kit/harness/small-file-system";
 import { freePorts, parseNodeOptions, startNode } from "@raftkv/node";
 import { expect } from "chai";
 import { raftkv } from "../support/captured.js";
-import { temporaryDirectory } from "../support/temporary.js";
 
 describe("a store on a disk of its own", () => {
-  const cwd = temporaryDirectory();
+  const cwd = directoryForEachTest();
 
   it("is set up empty, restored by the command, and restored by the node itself", async function () {
     const disk = mountSmallFileSystem(300);

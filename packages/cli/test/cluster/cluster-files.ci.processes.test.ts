@@ -5,24 +5,26 @@ import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { straceMissing } from "@raftkv/kit/harness/strace";
 import { freePorts } from "@raftkv/node";
-import { skipFor } from "@raftkv/kit";
+import { directoryForEachTest, skipFor } from "@raftkv/kit";
 import { expect } from "chai";
 import {
+  exists as isAlive,
   findCluster,
+  findFreePorts,
+  isWiped,
+  listenFault,
+  nodeProcessState,
+  portHolder,
   readCluster,
+  requireFreePorts,
   updateCluster,
+  withClusterLock,
   withNode,
   writeCluster,
-} from "../../dist/cluster-dir/directory.js";
-import { withClusterLock } from "../../dist/cluster-dir/lock.js";
-import { findFreePorts, listenFault, portHolder, requireFreePorts } from "../../dist/cluster/ports.js";
-import { isWiped } from "../../dist/cluster/spawn.js";
-import { exists as isAlive } from "../../dist/base/process-table.js";
-import { nodeProcessState } from "../../dist/cluster-dir/process.js";
+} from "@raftkv/launcher";
+import { CliError } from "@raftkv/base/command";
 import { nextSteps } from "../../dist/commands/cluster/start.js";
-import { CliError } from "../../dist/base/errors.js";
 import { raftkv } from "../support/captured.js";
-import { temporaryDirectory } from "../support/temporary.js";
 
 const NODE = {
   name: "n1",
@@ -47,7 +49,7 @@ describe("nextSteps", () => {
 });
 
 describe("cluster.json", () => {
-  const directory = temporaryDirectory();
+  const directory = directoryForEachTest();
 
   it("readCluster returns what writeCluster wrote", () => {
     const state = { nodes: [NODE, { ...NODE, name: "n2", pid: 4711, created: true }], stopRequested: true };
@@ -57,7 +59,7 @@ describe("cluster.json", () => {
 
   it("writeCluster syncs the file before renaming it, so a power loss cannot leave it empty", function () {
     const trace = join(directory(), "trace");
-    const source = new URL("../../dist/cluster-dir/directory.js", import.meta.url).href;
+    const source = new URL("../../../launcher/dist/cluster-dir/directory.js", import.meta.url).href;
     const script = `import { writeCluster } from ${JSON.stringify(source)};
       writeCluster(process.argv[1], { nodes: [${JSON.stringify(NODE)}], stopRequested: false });`;
     const strace = ["-f", "-y", "-e", "trace=fsync,fdatasync,rename,renameat,renameat2", "-o", trace];
@@ -140,7 +142,7 @@ describe("cluster.json", () => {
   });
 
   it("withClusterLock waits while another process has the lock, and gets it when that one is killed", async () => {
-    const script = `import { withClusterLock } from ${JSON.stringify(new URL("../../dist/cluster-dir/lock.js", import.meta.url).href)};
+    const script = `import { withClusterLock } from ${JSON.stringify(new URL("../../../launcher/dist/cluster-dir/lock.js", import.meta.url).href)};
       await withClusterLock(process.argv[1], async () => { console.log("held"); await new Promise(() => setInterval(() => {}, 1000)); });`;
     const args = ["--input-type=module", "-e", script, directory()];
     const holder = spawn(process.execPath, args, { stdio: ["ignore", "pipe", "inherit"] });
@@ -175,7 +177,7 @@ describe("cluster.json", () => {
 });
 
 describe("a node's directory", () => {
-  const directory = temporaryDirectory();
+  const directory = directoryForEachTest();
 
   it("is wiped if only its log and a .DS_Store remain (R25)", () => {
     mkdirSync(join(directory(), "n1"));
@@ -188,7 +190,7 @@ describe("a node's directory", () => {
 });
 
 describe("nodeProcessState", () => {
-  const directory = temporaryDirectory();
+  const directory = directoryForEachTest();
 
   it("treats a pid that belongs to another program as gone, so that no command kills that program", async () => {
     expect(isAlive(process.pid)).to.equal(true);

@@ -1,7 +1,7 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { exists as isAlive } from "../../dist/base/process-table.js";
+import { exists as isAlive } from "@raftkv/launcher";
 import { ClusterFolder, FREE_PORTS } from "../support/cluster-folder.js";
 import { startCommand } from "../support/process.js";
 import type { CommandProcess } from "../support/process.js";

@@ -2,9 +2,7 @@ import { cpSync, mkdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { closeWithTest, skipFor } from "@raftkv/kit";
 import { expect } from "chai";
-import { requireCluster } from "../../dist/cluster-dir/directory.js";
-import { commandLineOf, nodeProcessState } from "../../dist/cluster-dir/process.js";
-import { runningNodes } from "../../dist/cluster-dir/running.js";
+import { commandLineOf, nodeProcessState, requireCluster, runningNodes } from "@raftkv/launcher";
 import { ClusterFolder, FREE_PORTS } from "../support/cluster-folder.js";
 
 describe("a local cluster whose folder moves", () => {

@@ -1,14 +1,11 @@
 import { appendFileSync, mkdirSync } from "node:fs";
 import { dirname } from "node:path";
 import { expect } from "chai";
-import { PATIENCE_MS } from "@raftkv/kit";
-import { nodeLogPath, readCluster, writeCluster } from "../../dist/cluster-dir/directory.js";
-import type { StartedNode } from "../../dist/cluster/spawn.js";
-import { waitUntilServing } from "../../dist/cluster/start.js";
-import type { StartedCluster } from "../../dist/cluster/start.js";
+import { PATIENCE_MS, directoryForEachTest } from "@raftkv/kit";
+import { nodeLogPath, readCluster, waitUntilServing, writeCluster } from "@raftkv/launcher";
+import type { StartedCluster, StartedNode } from "@raftkv/launcher";
 import { answerJson, deadEndpoint, fakeNode, statusOf } from "../support/fake-node.js";
 import type { FakeNode } from "../support/fake-node.js";
-import { temporaryDirectory } from "../support/temporary.js";
 
 /** Steps that a node takes before it serves. */
 const STEPS = 20;
@@ -16,7 +13,7 @@ const STEPS = 20;
 const LIMIT_MS = 1;
 
 describe("waitUntilServing", () => {
-  const directory = temporaryDirectory();
+  const directory = directoryForEachTest();
   const { signal } = new AbortController();
   const nodes: FakeNode[] = [];
   afterEach(async () => {

@@ -15,7 +15,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
-import { writeCluster } from "../../dist/cluster-dir/directory.js";
+import { writeCluster } from "@raftkv/launcher";
 import { ClusterFolder, FREE_PORTS } from "../support/cluster-folder.js";
 
 /** Creates the files that `cluster start`, a put and `cluster stop` would leave, without starting processes. */

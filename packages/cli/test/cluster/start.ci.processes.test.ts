@@ -3,7 +3,7 @@ import { createServer } from "node:net";
 import { join } from "node:path";
 import { expect } from "chai";
 import { byTier, closeWithTest, httpGet, until } from "@raftkv/kit";
-import { isPaused } from "../../dist/cluster-dir/process.js";
+import { isPaused } from "@raftkv/launcher";
 import { ClusterFolder, FREE_PORTS } from "../support/cluster-folder.js";
 
 // Each test goes on with the cluster as the one before has left it.

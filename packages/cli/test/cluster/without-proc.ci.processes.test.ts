@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { closeWithTest, skipWithout } from "@raftkv/kit";
 import { expect } from "chai";
-import { requireCluster, withNode, writeCluster } from "../../dist/cluster-dir/directory.js";
+import { requireCluster, withNode, writeCluster } from "@raftkv/launcher";
 import { ClusterFolder, FREE_PORTS } from "../support/cluster-folder.js";
 import { startCommand } from "../support/process.js";
 

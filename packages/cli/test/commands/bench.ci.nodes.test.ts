@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { temporaryDirectory, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
-import { DiskBudget } from "../../dist/commands/bench/disk-budget.js";
+import { DiskBudget } from "@raftkv/chaos/load";
 import { PATIENTLY, raftkv } from "../support/captured.js";
 
 const MIB = 1024 * 1024;

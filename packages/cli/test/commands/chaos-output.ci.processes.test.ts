@@ -14,8 +14,7 @@ import { PassThrough } from "node:stream";
 import { promisify } from "node:util";
 import { temporaryDirectory, until } from "@raftkv/kit";
 import { expect } from "chai";
-import { FileTap } from "../../dist/commands/chaos/file-tap.js";
-import { PipeTap, isBehind } from "../../dist/commands/chaos/pipe-tap.js";
+import { FileTap, PipeTap, isBehind } from "@raftkv/chaos";
 import { onlyOnLinux } from "../support/chaos.js";
 import { hasTerminals } from "../support/log-readers.js";
 import { RAFTKV } from "../support/process.js";
@@ -97,7 +96,7 @@ describe("the output of a program under raftkv chaos", () => {
   it("does not hold a daemon up once raftkv has been killed", async () => {
     const directory = temporaryDirectory();
     const program = `
-      const { PipeTap } = await import("${new URL("../../dist/commands/chaos/pipe-tap.js", import.meta.url).href}");
+      const { PipeTap } = await import("${new URL("../../../chaos/dist/output/pipe-tap.js", import.meta.url).href}");
       const { spawn } = await import("node:child_process");
       const tap = new PipeTap(".", process.stdout, () => undefined);
       const script = "timeout 60 head -c ${8 * MIB} /dev/zero && touch done";

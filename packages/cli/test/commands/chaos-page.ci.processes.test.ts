@@ -1,8 +1,7 @@
 import { skipFor } from "@raftkv/kit";
 import { findChromium, launchChromium } from "@raftkv/kit/browser";
 import { expect } from "chai";
-import { renderPage } from "../../dist/commands/chaos/page.js";
-import { Timeline } from "../../dist/commands/chaos/timeline.js";
+import { Timeline, renderPage } from "@raftkv/chaos";
 
 const MARKUP = `</pre></div></title></svg><img src="x"><script>document.title = "&amp;"</script>`;
 

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { metricOf, temporaryDirectory, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
-import { EXIT } from "../../dist/base/exit-codes.js";
+import { EXIT } from "@raftkv/base/command";
 import { raftkv } from "../support/captured.js";
 
 const REMEDY = "raftkv admin history 1h";

@@ -3,14 +3,13 @@ import { join } from "node:path";
 import { expect } from "chai";
 import type { MemberInfo } from "@raftkv/client";
 import { freePorts } from "@raftkv/node";
-import { until } from "@raftkv/kit";
+import { directoryForEachTest, until } from "@raftkv/kit";
 import { kindOf } from "../../dist/input/member-kind.js";
 import { startLine } from "../../dist/commands/member-start.js";
 import { PATIENTLY, raftkv } from "../support/captured.js";
 import { oneNode } from "../support/one-node.js";
 import { startCommand } from "../support/process.js";
 import type { CommandProcess } from "../support/process.js";
-import { temporaryDirectory } from "../support/temporary.js";
 
 describe("raftkv member list", () => {
   const info = (name: string, role: MemberInfo["role"], more: Partial<MemberInfo> = {}): MemberInfo => ({
@@ -73,7 +72,7 @@ describe("raftkv member add --witness, with processes (R21, R24)", () => {
       await ended();
     }
   });
-  const directory = temporaryDirectory();
+  const directory = directoryForEachTest();
 
   const command = (...args: string[]) => raftkv([...args, "--endpoints", n1.endpoint, PATIENTLY]);
 

@@ -1,14 +1,14 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { writeCluster } from "../../dist/cluster-dir/directory.js";
+import { writeCluster } from "@raftkv/launcher";
+import { directoryForEachTest } from "@raftkv/kit";
 import { answerJson, deadEndpoint, fakeNode, statusOf } from "../support/fake-node.js";
 import type { FakeNode } from "../support/fake-node.js";
 import { PATIENTLY, raftkv } from "../support/captured.js";
-import { temporaryDirectory } from "../support/temporary.js";
 
 describe("raftkv status", () => {
-  const cwd = temporaryDirectory();
+  const cwd = directoryForEachTest();
   const nodes: FakeNode[] = [];
   const start = async (...args: Parameters<typeof fakeNode>): Promise<FakeNode> => {
     const node = await fakeNode(...args);

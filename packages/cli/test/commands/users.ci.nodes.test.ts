@@ -4,14 +4,14 @@ import { PassThrough } from "node:stream";
 import { expect } from "chai";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { startCluster } from "@raftkv/kit/cluster";
+import { directoryForEachTest } from "@raftkv/kit";
 import { runCommandLine } from "../../dist/command-line.js";
 import { PATIENTLY, raftkv } from "../support/captured.js";
-import { temporaryDirectory } from "../support/temporary.js";
 
 const PASSWORDS: Readonly<Record<string, string>> = { root: "rööt secret", ann: "secret of ann " };
 
 describe("raftkv auth, user and role", () => {
-  const cwd = temporaryDirectory();
+  const cwd = directoryForEachTest();
   // Authentication is on. The user ann has the role "team", which may read and write the prefix "team/".
   let cluster: LocalNodes;
 

@@ -3,18 +3,18 @@ import { join } from "node:path";
 import type { Client } from "@raftkv/client";
 import { startCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
+import { directoryForEachTest } from "@raftkv/kit";
 import { guarded } from "../../dist/config/guard.js";
 import { planOf } from "../../dist/config/plan.js";
 import { readStored } from "../../dist/config/stored.js";
 import { patient, raftkv } from "../support/captured.js";
-import { temporaryDirectory } from "../support/temporary.js";
 
 const OPERATIONS_MAX = 20;
 const numbered = (count: number, value = "1", from = 0): string =>
   Array.from({ length: count }, (_, at) => `K${from + at}=${value}\n`).join("");
 
 describe("raftkv config apply and show", () => {
-  const cwd = temporaryDirectory();
+  const cwd = directoryForEachTest();
   let client: Client;
   let endpoint = "";
   before(async () => {

@@ -12,18 +12,17 @@ import {
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
-import { closeWithTest, until } from "@raftkv/kit";
+import { closeWithTest, directoryForEachTest, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { patient, raftkv } from "../support/captured.js";
 import { startCommand } from "../support/process.js";
-import { temporaryDirectory } from "../support/temporary.js";
 
 /** It fails for POOL=0, and leaves a worker behind. Otherwise the file named $1 has its pid and its POOL. */
 const PROGRAM = 'sleep 600 & echo "start $POOL"; [ "$POOL" != 0 ] || exit 3; echo "$$ $POOL" > "$1"; wait';
 
 describe("raftkv config watch and run", () => {
-  const cwd = temporaryDirectory();
+  const cwd = directoryForEachTest();
   const read = (name: string): string => readFileSync(join(cwd(), name), "utf8");
 
   async function world(nodes: number) {

@@ -1,13 +1,12 @@
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { until } from "@raftkv/kit";
+import { directoryForEachTest, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { raftkv } from "../support/captured.js";
-import { temporaryDirectory } from "../support/temporary.js";
 
 describe("raftkv status with a backup", () => {
-  const folder = temporaryDirectory();
+  const folder = directoryForEachTest();
 
   it("says that its figure may be out of date while there is no leader", async () => {
     const [backupTo, backupKeyFile] = [join(folder(), "outage"), join(folder(), "key")];

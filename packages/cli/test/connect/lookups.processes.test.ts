@@ -1,12 +1,11 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { skipWithout } from "@raftkv/kit";
+import { directoryForEachTest, skipWithout } from "@raftkv/kit";
 import { expect } from "chai";
 import { startCommand } from "../support/process.js";
-import { temporaryDirectory } from "../support/temporary.js";
 
 describe("a command whose lookup is never answered (C25)", () => {
-  const directory = temporaryDirectory({ disk: true });
+  const directory = directoryForEachTest({ disk: true });
 
   it("ends at its limit, and names the lookup", async function () {
     skipWithout(this, "sleep");

@@ -9,8 +9,8 @@ import { PATIENT, closeWithTest, httpGet, until } from "@raftkv/kit";
 import { planCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes, LocalNodesOptions } from "@raftkv/kit/cluster";
 import { freePorts } from "@raftkv/node";
+import { requestAlong } from "@raftkv/launcher";
 import { COMMANDS } from "../../dist/commands.js";
-import { requestAlong } from "../../dist/connect/route.js";
 import { raftkv } from "../support/captured.js";
 import { Tour, run } from "../support/command-tour.js";
 

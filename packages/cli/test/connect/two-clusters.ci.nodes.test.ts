@@ -5,11 +5,10 @@ import type { AddressInfo } from "node:net";
 import { expect } from "chai";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { startCluster } from "@raftkv/kit/cluster";
-import { until } from "@raftkv/kit";
+import { directoryForEachTest, until } from "@raftkv/kit";
 import { PATIENTLY, raftkv } from "../support/captured.js";
 import type { Captured } from "../support/captured.js";
 import { metricsOf } from "../support/metrics.js";
-import { temporaryDirectory } from "../support/temporary.js";
 
 /** A one-node cluster. Its key "who" holds "one" or "two". */
 interface Lone {
@@ -19,7 +18,7 @@ interface Lone {
 }
 
 describe("commands and two clusters (R25)", () => {
-  const cwd = temporaryDirectory();
+  const cwd = directoryForEachTest();
   let one: Lone;
   let two: Lone;
 

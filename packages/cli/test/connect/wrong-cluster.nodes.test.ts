@@ -1,15 +1,15 @@
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { writeCluster } from "../../dist/cluster-dir/directory.js";
+import { writeCluster } from "@raftkv/launcher";
+import { directoryForEachTest } from "@raftkv/kit";
 import { raftkv } from "../support/captured.js";
 import type { Captured } from "../support/captured.js";
 import { oneNode } from "../support/one-node.js";
-import { temporaryDirectory } from "../support/temporary.js";
 
 describe("commands in the folder of a stopped local cluster, while a running cluster has its ports", () => {
   const other = oneNode();
-  const cwd = temporaryDirectory();
+  const cwd = directoryForEachTest();
 
   /** Writes the files that `cluster start` would have left, with the running cluster's client address. */
   const makeCluster = (clusterId: string): void => {

@@ -11,13 +11,13 @@ import type { Client } from "@raftkv/client";
 import { PATIENCE_MS, closeWithTest, httpGet, until } from "@raftkv/kit";
 import { issueWith, keyPemOf, x509 } from "@raftkv/kit/harness/certificates";
 import type { Wanted } from "@raftkv/kit/harness/certificates";
-import { probeStatus } from "../../dist/connect/probe.js";
-import { embedNode } from "../../dist/server/embed.js";
-import type { EmbedLogger, EmbedOptions, EmbedState } from "../../dist/server/embed.js";
+import { probeStatus } from "@raftkv/launcher";
+import { embedNode } from "../../dist/embed.js";
+import type { EmbedLogger, EmbedOptions, EmbedState } from "../../dist/embed.js";
 import { nodeOf, nodesOf, planMembers } from "./members.js";
 
 const PATIENTLY = { timeoutMs: PATIENCE_MS };
-const ENTRY = fileURLToPath(new URL("../../dist/server/embed.js", import.meta.url));
+const ENTRY = fileURLToPath(new URL("../../dist/embed.js", import.meta.url));
 const runNodeJs = (...args: string[]) => promisify(execFile)(process.execPath, args);
 
 /** Embeds a node in this process, and records its states and log lines. */

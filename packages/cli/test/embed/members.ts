@@ -2,8 +2,8 @@ import { readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { PATIENT, closeWithTest, temporaryDirectory } from "@raftkv/kit";
 import { freePorts } from "@raftkv/node";
-import { nodeProcessState, sendSignal } from "../../dist/cluster-dir/process.js";
-import type { EmbedOptions } from "../../dist/server/embed.js";
+import { nodeProcessState, sendSignal } from "@raftkv/launcher";
+import type { EmbedOptions } from "../../dist/embed.js";
 
 /** Returns the options of `count` members, which are named a, b and c. Their nodes and files end with the test. */
 export async function planMembers(count: 1 | 3): Promise<[EmbedOptions, ...EmbedOptions[]]> {

@@ -5,9 +5,8 @@ import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { connect } from "@raftkv/client";
 import { PATIENCE_MS, closeWithTest, until } from "@raftkv/kit";
-import { tuning } from "../../dist/cluster/node-environment.js";
-import { commandLineOf, sendSignal } from "../../dist/cluster-dir/process.js";
-import type { EmbedOptions } from "../../dist/server/embed.js";
+import { commandLineOf, sendSignal, tuning } from "@raftkv/launcher";
+import type { EmbedOptions } from "../../dist/embed.js";
 import { nodeOf, nodesOf, planMembers } from "./members.js";
 
 const SERVICE = fileURLToPath(new URL("service.js", import.meta.url));

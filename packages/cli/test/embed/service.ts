@@ -2,8 +2,8 @@
 // process prints its node's states, and closes the node on SIGUSR2.
 import cluster from "node:cluster";
 import { PATIENCE_MS } from "@raftkv/kit";
-import { embedNode } from "../../dist/server/embed.js";
-import type { EmbedOptions } from "../../dist/server/embed.js";
+import { embedNode } from "../../dist/embed.js";
+import type { EmbedOptions } from "../../dist/embed.js";
 
 const [options = "", workers = "0"] = process.argv.slice(2);
 const print = (event: string): void => console.log(`${process.pid} ${event}`);

@@ -9,7 +9,7 @@ import { nodeFileTrace } from "@vercel/nft";
 import { expect } from "chai";
 import { planMembers } from "./members.js";
 
-const ENTRY = fileURLToPath(new URL("../../dist/server/embed.js", import.meta.url));
+const ENTRY = fileURLToPath(new URL("../../dist/embed.js", import.meta.url));
 const runNodeJs = (...args: string[]) => promisify(execFile)(process.execPath, args);
 
 describe("embedNode (C14)", () => {

@@ -1,8 +1,8 @@
 import { existsSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
+import { directoryForEachTest } from "@raftkv/kit";
 import { raftkv } from "../support/captured.js";
-import { temporaryDirectory } from "../support/temporary.js";
 
 const CA = readFileSync(new URL("../../../../tests/certificates/ca.pem", import.meta.url), "utf8");
 const NODE = "node start --name n1 --init --listen-client 127.0.0.1:1 --listen-peer 127.0.0.1:2";
@@ -27,7 +27,7 @@ const WITH_FILE = [
 ];
 
 describe("paths on the command line", () => {
-  const folder = temporaryDirectory();
+  const folder = directoryForEachTest();
   const run = (line: string, ...more: string[]) => raftkv([...line.split(" "), ...more], { cwd: folder() });
 
   for (const line of [...WITH_DIRECTORY, ...WITH_FILE]) {

@@ -7,11 +7,11 @@ import { join } from "node:path";
 import { Readable } from "node:stream";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
-import { CliError } from "../../dist/base/errors.js";
+import { CliError } from "@raftkv/base/command";
+import { directoryForEachTest } from "@raftkv/kit";
 import { readValue } from "../../dist/input/standard-input.js";
 import { raftkv } from "../support/captured.js";
 import { deadEndpoint } from "../support/fake-node.js";
-import { temporaryDirectory } from "../support/temporary.js";
 
 const BIN = fileURLToPath(new URL("../../bin/raftkv.cjs", import.meta.url));
 
@@ -67,7 +67,7 @@ describe("a value on standard input", () => {
 });
 
 describe("raftkv import", () => {
-  const cwd = temporaryDirectory();
+  const cwd = directoryForEachTest();
 
   it("reports a file that cannot be opened as a one-line BAD_INPUT error", async () => {
     // Not even root can open a socket as a file.
@@ -82,7 +82,7 @@ describe("raftkv import", () => {
 });
 
 describe("a working directory that has been removed", () => {
-  const cwd = temporaryDirectory();
+  const cwd = directoryForEachTest();
 
   it("does not stop a command from running", () => {
     const removed = join(cwd(), "n3");

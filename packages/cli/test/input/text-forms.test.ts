@@ -2,14 +2,11 @@ import { readFileSync } from "node:fs";
 import { expect } from "chai";
 import { ConfigurationError } from "@raftkv/node";
 import { RaftKvError } from "@raftkv/client";
-import { parseSignal } from "../../dist/cluster/kill.js";
-import { formatDuration, parseDuration } from "../../dist/input/duration.js";
+import { parseSignal, whyNoAnswer } from "@raftkv/launcher";
+import { CliError, EXIT, EXIT_MEANINGS, counted, formatDuration, reportOf } from "@raftkv/base/command";
+import { parseDuration } from "../../dist/input/duration.js";
 import { parseEndpoints } from "../../dist/connect/endpoints.js";
-import { whyNoAnswer } from "../../dist/connect/tls.js";
-import { CliError, reportOf } from "../../dist/base/errors.js";
-import { EXIT, EXIT_MEANINGS } from "../../dist/base/exit-codes.js";
 import { exampleText } from "../../dist/output/example-text.js";
-import { counted } from "../../dist/input/numbers.js";
 import { bytesFields } from "../../dist/output/output.js";
 import { parseTxnText } from "../../dist/txn/text-form.js";
 

@@ -1,7 +1,7 @@
 import { PassThrough } from "node:stream";
 import { standIn } from "@raftkv/kit";
 import { expect } from "chai";
-import type { Context } from "../../dist/base/context.js";
+import type { Context } from "@raftkv/base/command";
 import { newPassword } from "../../dist/input/password.js";
 
 /** Types the same bytes at every question. */

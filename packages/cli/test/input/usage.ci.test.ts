@@ -2,9 +2,9 @@ import { mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { KNOBS, SETTINGS, flagOf } from "@raftkv/node";
 import { expect } from "chai";
+import { directoryForEachTest } from "@raftkv/kit";
 import { COMMANDS as COMMAND_GROUPS } from "../../dist/commands.js";
 import { raftkv } from "../support/captured.js";
-import { temporaryDirectory } from "../support/temporary.js";
 
 const COMMANDS = [
   "cluster start",
@@ -133,7 +133,7 @@ describe("raftkv node start --help", () => {
 });
 
 describe("raftkv node start --check", () => {
-  const cwd = temporaryDirectory();
+  const cwd = directoryForEachTest();
 
   it("prints each setting with its source, creates nothing, and exits with 0", async () => {
     const dataDir = join(cwd(), "n1");
@@ -234,7 +234,7 @@ describe("a wrong command line exits with 2 and says what is wrong:", () => {
     ["node start", /--name is missing/],
     ["node start --name n1 --data-dir d --listen-client 0.0.0.0:1 --listen-peer 127.0.0.1:2", /--insecure/],
   ];
-  const cwd = temporaryDirectory();
+  const cwd = directoryForEachTest();
   for (const [line, message] of wrong) {
     it(`raftkv ${line}`, async () => {
       const { code, out, err } = await raftkv(line === "" ? [] : line.split(" "), { cwd: cwd() });

@@ -1,12 +1,12 @@
 // Runs the command lines in three tables of ../support/command-lines.md. Each row is one test of an error.
 import { expect } from "chai";
+import { directoryForEachTest } from "@raftkv/kit";
 import { raftkv } from "../support/captured.js";
 import type { World } from "../support/captured.js";
 import { wrongLines } from "../support/cli-table.js";
 import type { WrongLine } from "../support/cli-table.js";
 import { deadEndpoint } from "../support/fake-node.js";
 import { oneNode } from "../support/one-node.js";
-import { temporaryDirectory } from "../support/temporary.js";
 
 /** Runs a row. The last line of stderr must contain the row's message, followed by its error code. */
 async function check({ args, code, exit, input, says }: WrongLine, world: World): Promise<void> {
@@ -22,7 +22,7 @@ async function check({ args, code, exit, input, says }: WrongLine, world: World)
 }
 
 describe("what command-lines.md says of wrong command lines:", () => {
-  const cwd = temporaryDirectory();
+  const cwd = directoryForEachTest();
   for (const line of wrongLines("Wrong command lines")) {
     it(line.typed, () => check(line, { cwd: cwd() }));
   }
@@ -37,7 +37,7 @@ describe("what command-lines.md says of refusals of a cluster:", () => {
 });
 
 describe("what command-lines.md says of a cluster that is down:", () => {
-  const cwd = temporaryDirectory();
+  const cwd = directoryForEachTest();
   for (const line of wrongLines("With the cluster down")) {
     it(line.typed, async () => check(line, { cwd: cwd(), env: { RAFTKV_ENDPOINTS: await deadEndpoint() } }));
   }

@@ -13,7 +13,7 @@ import { startCluster } from "@raftkv/kit/cluster";
 import { freePorts } from "@raftkv/node";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { expect } from "chai";
-import { processTable, programOf } from "../../dist/base/process-table.js";
+import { processTable, programOf } from "@raftkv/launcher";
 import { PATIENTLY } from "../support/captured.js";
 import { LockRun, isRunning } from "../support/lock-runs.js";
 import { RAFTKV } from "../support/process.js";

@@ -2,16 +2,13 @@
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { randomUUID } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { closeWithTest, skipWithout } from "@raftkv/kit";
+import { closeWithTest, directoryForEachTest, skipWithout } from "@raftkv/kit";
 import { expect } from "chai";
-import { processRow, programOf } from "../../dist/base/process-table.js";
-import { Service } from "../../dist/child/service.js";
-import { Job } from "../../dist/child/job.js";
+import { Job, Service, processRow, programOf } from "@raftkv/launcher";
 import { LockRun, isRunning } from "../support/lock-runs.js";
-import { temporaryDirectory } from "../support/temporary.js";
 
 describe("the job of a command (C24)", () => {
-  const below = temporaryDirectory();
+  const below = directoryForEachTest();
   // A tag may hold characters that mean something to `grep`.
   const mark = `RAFTKV_LOCK_RUN=${randomUUID()},[a]`;
   before(function () {

@@ -11,10 +11,9 @@ import type { LocalNodes } from "@raftkv/kit/cluster";
 import { startCluster } from "@raftkv/kit/cluster";
 import { PATIENCE_MS, closeWithTest, standIn } from "@raftkv/kit";
 import { patchedEnv } from "@raftkv/kit/harness/patches";
+import { Guard, processRow, tableFromPs } from "@raftkv/launcher";
 import { PATIENTLY } from "../support/captured.js";
-import { processRow, tableFromPs } from "../../dist/base/process-table.js";
 import { runHolding } from "../../dist/lock/run-holding.js";
-import { Guard } from "../../dist/child/guard.js";
 import { LockRun, isRunning } from "../support/lock-runs.js";
 import { RAFTKV } from "../support/process.js";
 
@@ -364,7 +363,7 @@ describe("raftkv lock and what its command starts", () => {
   it("kill -9 in the instant of the command's start: the guard stops the work (C24)", async function () {
     skipUnless(this, process.platform === "linux", "there is no /proc");
     const patch = {
-      url: new URL("../../dist/child/child.js", import.meta.url).href,
+      url: new URL("../../../launcher/dist/child/child.js", import.meta.url).href,
       original: "const identity = {",
       replacement:
         'console.log("work=" + child.pid); process.kill(process.pid, "SIGKILL"); const identity = {',

@@ -6,7 +6,7 @@ import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { expect } from "chai";
 import { PATIENCE_MS, until } from "@raftkv/kit";
-import { processRow } from "../../dist/base/process-table.js";
+import { processRow } from "@raftkv/launcher";
 import { commandsOnOneNode } from "../support/one-node-commands.js";
 import { startCommand } from "../support/process.js";
 

@@ -5,8 +5,8 @@ import type { Client } from "@raftkv/client";
 import { temporaryDirectory, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
+import { processRow } from "@raftkv/launcher";
 import { PATIENTLY } from "../support/captured.js";
-import { processRow } from "../../dist/base/process-table.js";
 import { Program, RAFTKV } from "./running.js";
 
 const CONTAINER = ["unshare", "--map-root-user", "--pid", "--fork", "--kill-child"];

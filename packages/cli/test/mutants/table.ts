@@ -1,8 +1,8 @@
 import { mutantsIn } from "@raftkv/kit";
 import type { Mutant } from "@raftkv/kit";
 
-const inService = (file: string) => mutantsIn(file, "embed/service");
-const inProcess = (file: string) => mutantsIn(file, "embed/embed");
+const inService = (file: string) => mutantsIn(`../../launcher/src/${file}`, "embed/service");
+const inProcess = (file: string) => mutantsIn(`../../launcher/src/${file}`, "embed/embed");
 const fence = mutantsIn("migration/fence.ts", "migration/fence");
 
 export const MUTANTS: readonly Mutant[] = [

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { PATIENCE_MS, temporaryDirectory, until } from "@raftkv/kit";
-import { probeReady } from "../../dist/connect/probe.js";
+import { probeReady } from "@raftkv/launcher";
 import { oneNodeArguments } from "../support/one-node.js";
 
 const BIN = fileURLToPath(new URL("../../bin/raftkv.cjs", import.meta.url));

@@ -13,8 +13,9 @@ import { CONDITIONS, servesData } from "@raftkv/node/internal/light";
 import * as wire from "@raftkv/protocol";
 import { WebSocket } from "ws";
 import { expect } from "chai";
-import { parseNodeOptions, startNode } from "../../dist/server/node.js";
-import type { NodeParts, RawNodeOptions, RunningNode } from "../../dist/server/node.js";
+import { parseNodeOptions, startNode } from "@raftkv/server";
+import type { RawNodeOptions, RunningNode } from "@raftkv/server";
+import type { NodeParts } from "@raftkv/node";
 import { PATIENTLY, raftkv } from "../support/captured.js";
 
 type Name = keyof typeof CONDITIONS;

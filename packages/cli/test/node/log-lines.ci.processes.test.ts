@@ -1,13 +1,12 @@
 import { once } from "node:events";
 import { spawn } from "node:child_process";
 import { expect } from "chai";
-import { PATIENCE_MS, closeWithTest, until } from "@raftkv/kit";
-import { probeReady } from "../../dist/connect/probe.js";
+import { PATIENCE_MS, closeWithTest, directoryForEachTest, until } from "@raftkv/kit";
+import { probeReady } from "@raftkv/launcher";
 import { hasTerminals, onTerminal } from "../support/log-readers.js";
 import { oneNodeArguments } from "../support/one-node.js";
 import type { OneNodePlan } from "../support/one-node.js";
 import { RAFTKV } from "../support/process.js";
-import { temporaryDirectory } from "../support/temporary.js";
 
 const LOGGER = new URL("../../../node/dist/log-lines/logger.js", import.meta.url).href;
 
@@ -35,7 +34,7 @@ function expectAllFields(line: string): void {
 const termOf = (line: string): number => (JSON.parse(line) as { term: number }).term;
 
 describe("every log line of a node", () => {
-  const cwd = temporaryDirectory();
+  const cwd = directoryForEachTest();
 
   it("is one JSON object with node, group and term, from the first to the last, over a restart", async () => {
     const plan = await oneNodeArguments();
@@ -61,7 +60,7 @@ describe("every log line of a node", () => {
 });
 
 describe("log lines on a terminal", () => {
-  const cwd = temporaryDirectory();
+  const cwd = directoryForEachTest();
 
   it("have colours until NO_COLOR is in the environment of the process", async function () {
     if (!hasTerminals()) {

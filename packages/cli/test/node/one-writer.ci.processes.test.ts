@@ -4,13 +4,12 @@ import { crc32 } from "node:zlib";
 import { connect } from "@raftkv/client";
 import { exitCodeOf } from "@raftkv/node";
 import { expect } from "chai";
-import { PATIENCE_MS } from "@raftkv/kit";
+import { PATIENCE_MS, directoryForEachTest } from "@raftkv/kit";
 import { raftkv } from "../support/captured.js";
 import { oneNodeArguments } from "../support/one-node.js";
 import type { OneNodePlan } from "../support/one-node.js";
 import { startCommand } from "../support/process.js";
 import type { CommandProcess } from "../support/process.js";
-import { temporaryDirectory } from "../support/temporary.js";
 
 const IN_USE = 75;
 const DAMAGED = 76;
@@ -27,7 +26,7 @@ describe("the WAL's single writer, with real processes (W6)", () => {
     for (const node of started.splice(0)) await end(node, "SIGKILL");
   });
   // This must follow the `afterEach` above, so that the nodes stop before their directory is removed.
-  const cwd = temporaryDirectory();
+  const cwd = directoryForEachTest();
 
   function start(args = plan.start): CommandProcess {
     const node = startCommand(args, cwd());

@@ -2,17 +2,16 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { PATIENCE_MS, until } from "@raftkv/kit";
+import { PATIENCE_MS, directoryForEachTest, until } from "@raftkv/kit";
 import { expect } from "chai";
-import { probeReady } from "../../dist/connect/probe.js";
+import { probeReady } from "@raftkv/launcher";
 import { oneNodeArguments } from "../support/one-node.js";
 import { RAFTKV } from "../support/process.js";
-import { temporaryDirectory } from "../support/temporary.js";
 
 describe("a node that systemd has started", () => {
   let kill = (): Promise<unknown> => Promise.resolve();
   afterEach(() => kill());
-  const cwd = temporaryDirectory();
+  const cwd = directoryForEachTest();
 
   /** Starts a node with the variables that systemd sets. A file plays the journal, unless `stream` names another. */
   function start(args: readonly string[], stream?: string) {

@@ -1,12 +1,12 @@
 // `node start` parses simple command lines itself, without loading yargs. Both parsers must agree.
 import { expect } from "chai";
+import { directoryForEachTest } from "@raftkv/kit";
 import { raftkv } from "../support/captured.js";
 import { oneNodeArguments } from "../support/one-node.js";
 import { startCommand } from "../support/process.js";
-import { temporaryDirectory } from "../support/temporary.js";
 
 describe("the command line of a node", () => {
-  const cwd = temporaryDirectory();
+  const cwd = directoryForEachTest();
   let start: string[] = [];
   before(async () => {
     ({ start } = await oneNodeArguments());

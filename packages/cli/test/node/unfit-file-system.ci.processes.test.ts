@@ -1,17 +1,16 @@
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { connect } from "@raftkv/client";
-import { PATIENCE_MS, skipFor } from "@raftkv/kit";
+import { PATIENCE_MS, directoryForEachTest, skipFor } from "@raftkv/kit";
 import { compilePreload } from "@raftkv/kit/harness/compile-c";
 import { expect } from "chai";
 import { oneNodeArguments } from "../support/one-node.js";
 import { startCommand } from "../support/process.js";
-import { temporaryDirectory } from "../support/temporary.js";
 
 const SHIM_SOURCE = fileURLToPath(new URL("../../test/support/unfit-file-system.c", import.meta.url));
 
 describe("a node on a file system that lacks a call", () => {
-  const cwd = temporaryDirectory();
+  const cwd = directoryForEachTest();
 
   for (const [call, says] of [
     ["fsync", "can sync files and directories"],

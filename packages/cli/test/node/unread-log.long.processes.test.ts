@@ -1,13 +1,12 @@
 import { get } from "node:http";
 import { expect } from "chai";
-import { PATIENCE_MS, until } from "@raftkv/kit";
-import { probeOk, probeReady } from "../../dist/connect/probe.js";
+import { PATIENCE_MS, directoryForEachTest, until } from "@raftkv/kit";
+import { probeOk, probeReady } from "@raftkv/launcher";
 import { behindPipe, behindSocket, hasTerminals, onTerminal } from "../support/log-readers.js";
 import type { ReadProcess } from "../support/log-readers.js";
 import { metricsOf } from "../support/metrics.js";
 import { oneNodeArguments } from "../support/one-node.js";
 import { RAFTKV } from "../support/process.js";
-import { temporaryDirectory } from "../support/temporary.js";
 
 const STREAMS = new URL("../../../node/dist/log-lines/standard-streams.js", import.meta.url).href;
 
@@ -41,7 +40,7 @@ describe("a node whose log is not read", () => {
     await running?.close();
     running = null;
   });
-  const cwd = temporaryDirectory();
+  const cwd = directoryForEachTest();
 
   /** Starts a node. `overflow` stops reading its output, and makes it log until it drops lines. */
   async function started(behind: typeof behindPipe, exitWaitMs: number) {

@@ -2,17 +2,16 @@ import { spawn } from "node:child_process";
 import { closeSync, openSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { PATIENCE_MS, until } from "@raftkv/kit";
-import { probeOk, probeReady } from "../../dist/connect/probe.js";
+import { PATIENCE_MS, directoryForEachTest, until } from "@raftkv/kit";
+import { probeOk, probeReady } from "@raftkv/launcher";
 import { oneNodeArguments } from "../support/one-node.js";
 import { RAFTKV } from "../support/process.js";
-import { temporaryDirectory } from "../support/temporary.js";
 
 describe("a node whose log lines cannot be written", () => {
   let kill = (): Promise<void> => Promise.resolve();
   // This hook comes first, so that the process ends before its directory is removed.
   afterEach(() => kill());
-  const cwd = temporaryDirectory();
+  const cwd = directoryForEachTest();
 
   /** Starts a node whose stdout is /dev/full. `comes` waits until a condition holds or the node has exited. */
   const start = (args: readonly string[]) => {

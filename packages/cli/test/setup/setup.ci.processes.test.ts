@@ -13,12 +13,12 @@ import {
 import { join } from "node:path";
 import { parseNodeOptions } from "@raftkv/node";
 import { expect } from "chai";
+import { directoryForEachTest } from "@raftkv/kit";
 import { findEndpoints } from "../../dist/connect/endpoints.js";
 import { formatMachine, parseMachines } from "../../dist/setup/machines.js";
 import { refreshSetup } from "../../dist/setup/refresh.js";
 import { writeAll } from "../../dist/setup/write-all.js";
 import { raftkv } from "../support/captured.js";
-import { temporaryDirectory } from "../support/temporary.js";
 
 // These tests only write files. Nothing connects to the hosts that they name.
 const THREE = "n1=192.0.2.1 n2=db2.example null=[2001:db8::3]:8000/witness";
@@ -68,7 +68,7 @@ describe("parseMachines", () => {
 });
 
 describe("raftkv setup", () => {
-  const cwd = temporaryDirectory();
+  const cwd = directoryForEachTest();
   const at = (path: string): string => join(cwd(), "raftkv-setup", path);
   const certificateOf = (folder: string) => new X509Certificate(readFileSync(at(`${folder}/cert.pem`)));
   const attempt = (words: string) => raftkv(["setup", ...words.split(" ")], { cwd: cwd() });

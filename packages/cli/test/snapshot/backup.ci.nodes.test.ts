@@ -8,10 +8,9 @@ import type { SnapshotInspection } from "@raftkv/node";
 import { formatHostPort } from "@raftkv/node";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { planCluster, startCluster } from "@raftkv/kit/cluster";
-import { PATIENCE_MS, codeOf, metricOf, until } from "@raftkv/kit";
-import { probeStatus } from "../../dist/connect/probe.js";
+import { PATIENCE_MS, codeOf, directoryForEachTest, metricOf, until } from "@raftkv/kit";
+import { probeStatus } from "@raftkv/launcher";
 import { raftkv } from "../support/captured.js";
-import { temporaryDirectory } from "../support/temporary.js";
 
 async function json<T>(args: readonly string[]): Promise<T> {
   const done = await raftkv([...args, "--json"]);
@@ -70,7 +69,7 @@ describe("a backup of a cluster (R23, S10)", () => {
     client = await nodes.connect();
   });
 
-  const directory = temporaryDirectory();
+  const directory = directoryForEachTest();
 
   /** Saves a snapshot from the node `from`, and returns the file's path. */
   async function saveSnapshot(from = "n1"): Promise<string> {

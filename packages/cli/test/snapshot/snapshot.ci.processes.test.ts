@@ -12,15 +12,14 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { restoreSnapshot } from "@raftkv/node";
 import type { RestoreOptions } from "@raftkv/node";
-import { PATIENCE_MS } from "@raftkv/kit";
+import { PATIENCE_MS, directoryForEachTest } from "@raftkv/kit";
 import { PATIENTLY, raftkv } from "../support/captured.js";
 import { answerJson, fakeNode } from "../support/fake-node.js";
 import { oneNode } from "../support/one-node.js";
 import { PATIENT_NODES, RAFTKV } from "../support/process.js";
-import { temporaryDirectory } from "../support/temporary.js";
 
 describe("raftkv snapshot", () => {
-  const directory = temporaryDirectory();
+  const directory = directoryForEachTest();
   const node = oneNode();
   before(() => raftkv(["kv", "put", "k", "v", "--endpoints", node.endpoint]));
 

@@ -3,7 +3,7 @@ import type { ChildProcess } from "node:child_process";
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { until } from "@raftkv/kit";
-import { processRow } from "../../dist/base/process-table.js";
+import { processRow } from "@raftkv/launcher";
 
 export function isRunning(pid: number): boolean {
   return (processRow(pid)?.state ?? "ended") !== "ended";

@@ -1,8 +1,8 @@
 import { expect } from "chai";
+import { directoryForEachTest } from "@raftkv/kit";
 import { patient, raftkv } from "./captured.js";
 import type { Captured, World } from "./captured.js";
 import { oneNode } from "./one-node.js";
-import { temporaryDirectory } from "./temporary.js";
 
 /**
  * Sets up one node for the surrounding suite and a folder for each test. `run` runs a command in this process, `must`
@@ -10,7 +10,7 @@ import { temporaryDirectory } from "./temporary.js";
  */
 export function commandsOnOneNode() {
   const node = oneNode();
-  const cwd = temporaryDirectory();
+  const cwd = directoryForEachTest();
   const env = (): Record<string, string> => ({ RAFTKV_ENDPOINTS: node.endpoint });
   const run = (args: readonly string[], world: World = {}): Promise<Captured> =>
     raftkv(patient(args), { env: env(), cwd: cwd(), ...world });

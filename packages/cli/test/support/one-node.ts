@@ -3,7 +3,7 @@ import { freePorts, parseNodeOptions, startNode } from "@raftkv/node";
 import type { RawNodeOptions, RunningNode } from "@raftkv/node";
 import { PATIENCE_MS, PATIENT, closeWithTest, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
-import { probeReady } from "../../dist/connect/probe.js";
+import { probeReady } from "@raftkv/launcher";
 
 /** How to start a cluster of one node in the folder `d`. */
 export interface OneNodePlan {

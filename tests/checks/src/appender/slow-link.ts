@@ -1,4 +1,4 @@
-import { Door, Link } from "@raftkv/cli/internal/chaos";
+import { Door, Link } from "@raftkv/server/proxy";
 
 /** Opens a proxy that adds `delayMs` of latency in each direction. While `hold` is on, it queues all traffic. */
 export async function slowLink(target: string, delayMs: number) {

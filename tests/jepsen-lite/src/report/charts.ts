@@ -1,5 +1,5 @@
-import { BUCKETS, HEIGHT, bucketsOf, pathOf, picture, scaleLine } from "@raftkv/cli/internal/chaos";
-import type { TimeAxis } from "@raftkv/cli/internal/chaos";
+import { BUCKETS, HEIGHT, bucketsOf, pathOf, picture, scaleLine } from "@raftkv/chaos";
+import type { TimeAxis } from "@raftkv/chaos";
 import type { RunReport } from "./run-report.js";
 
 /** Draws the rates of answered operations and of all others over time. */

@@ -1,4 +1,4 @@
-import { quantile } from "@raftkv/cli/internal/chaos";
+import { quantile } from "@raftkv/chaos";
 import { assert } from "chai";
 import { renderReport } from "./page.js";
 import type { ReportOperation, RunReport } from "./run-report.js";

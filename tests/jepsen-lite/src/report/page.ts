@@ -7,8 +7,8 @@ import {
   latencyLegend,
   legend,
   timeAxis,
-} from "@raftkv/cli/internal/chaos";
-import type { Key, TimeAxis } from "@raftkv/cli/internal/chaos";
+} from "@raftkv/chaos";
+import type { Key, TimeAxis } from "@raftkv/chaos";
 import { drawThroughput } from "./charts.js";
 import type { RunReport } from "./run-report.js";
 import { drawTimeline } from "./timeline.js";

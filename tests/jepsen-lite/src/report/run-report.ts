@@ -1,5 +1,5 @@
 import type { Outcome } from "@raftkv/checker";
-import type { ReportFault } from "@raftkv/cli/internal/chaos";
+import type { ReportFault } from "@raftkv/chaos";
 
 export type { ReportFault };
 

@@ -1,6 +1,6 @@
 import type { ReportOperation, RunReport } from "./run-report.js";
-import { WIDTH, RIGHT, escapeHtml, picture, px, timeText } from "@raftkv/cli/internal/chaos";
-import type { TimeAxis } from "@raftkv/cli/internal/chaos";
+import { WIDTH, RIGHT, escapeHtml, picture, px, timeText } from "@raftkv/chaos";
+import type { TimeAxis } from "@raftkv/chaos";
 
 const LANE = 20;
 const BAR = 14;

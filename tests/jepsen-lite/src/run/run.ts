@@ -1,8 +1,8 @@
 import { cpSync, mkdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { LOOK_EVERY_MS, Pauses, at } from "@raftkv/cli/internal/chaos";
-import type { StruckFault } from "@raftkv/cli/internal/chaos";
+import { LOOK_EVERY_MS, Pauses, at } from "@raftkv/chaos";
+import type { StruckFault } from "@raftkv/chaos";
 import { Random, until } from "@raftkv/kit";
 import type { ReportFault } from "../report/run-report.js";
 import { PEER_TLS_SETTINGS } from "./network/peer-tls.js";

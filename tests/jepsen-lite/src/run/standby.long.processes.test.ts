@@ -1,6 +1,6 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
-import { Network } from "@raftkv/cli/internal/chaos";
+import { Network } from "@raftkv/chaos";
 import { closeWithTest, until } from "@raftkv/kit";
 import { RAFTKV, planCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";

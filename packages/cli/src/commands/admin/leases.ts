@@ -1,13 +1,11 @@
 import { LEASE_MARGIN_PERCENT, LEASE_MARGIN_PERCENT_MAX } from "@raftkv/client";
 import type { LeaderLeasesStatus } from "@raftkv/client";
 import type { Argv } from "yargs";
+import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
+import { EXIT, usageError } from "@raftkv/base/command";
 import { unescapeText } from "../../input/arguments.js";
 import { withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
-import type { Chosen, Context } from "../../base/context.js";
-import { usageError } from "../../base/errors.js";
-import { EXIT } from "../../base/exit-codes.js";
-import type { ExitCode } from "../../base/exit-codes.js";
 import { marginOf } from "../../lock/margin.js";
 import { say, sayJson } from "../../output/output.js";
 import { clusterOptions, textOption } from "../../input/shared-options.js";

@@ -1,9 +1,8 @@
 import type { Argv } from "yargs";
+import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
+import { EXIT } from "@raftkv/base/command";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
 import { postToLeader } from "../../connect/post-to-leader.js";
-import type { Chosen, Context } from "../../base/context.js";
-import { EXIT } from "../../base/exit-codes.js";
-import type { ExitCode } from "../../base/exit-codes.js";
 import { say, sayJson } from "../../output/output.js";
 import { clusterOptions } from "../../input/shared-options.js";
 

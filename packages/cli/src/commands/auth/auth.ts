@@ -1,11 +1,9 @@
 import type { Auth } from "@raftkv/client";
 import type { Argv } from "yargs";
+import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
+import { CliError, EXIT, usageError } from "@raftkv/base/command";
 import { markSetupFounded } from "../../setup/keep-current.js";
 import { findLogin } from "../../connect/login.js";
-import type { Chosen, Context } from "../../base/context.js";
-import { CliError, usageError } from "../../base/errors.js";
-import { EXIT } from "../../base/exit-codes.js";
-import type { ExitCode } from "../../base/exit-codes.js";
 import { directoryArgument } from "../../input/directory-argument.js";
 import { newPassword } from "../../input/password.js";
 import { withNodeErrors } from "../../base/node-errors.js";

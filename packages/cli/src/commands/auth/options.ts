@@ -1,10 +1,9 @@
 import type { Auth } from "@raftkv/client";
 import type { Argv } from "yargs";
+import type { Context, ExitCode } from "@raftkv/base/command";
+import { EXIT } from "@raftkv/base/command";
 import { withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
-import type { Context } from "../../base/context.js";
-import { EXIT } from "../../base/exit-codes.js";
-import type { ExitCode } from "../../base/exit-codes.js";
 import { say, sayJson } from "../../output/output.js";
 import { clusterOptions, textOption } from "../../input/shared-options.js";
 

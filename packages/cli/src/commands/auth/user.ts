@@ -1,12 +1,10 @@
 import type { UserInfo } from "@raftkv/client";
 import type { Argv } from "yargs";
+import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
+import { EXIT, usageError } from "@raftkv/base/command";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
 import { dataInput, findLogin, withoutPassword } from "../../connect/login.js";
 import { markSetupFounded } from "../../setup/keep-current.js";
-import type { Chosen, Context } from "../../base/context.js";
-import { usageError } from "../../base/errors.js";
-import { EXIT } from "../../base/exit-codes.js";
-import type { ExitCode } from "../../base/exit-codes.js";
 import { isStandardInput } from "../../input/standard-input.js";
 import { unescapeText } from "../../input/arguments.js";
 import { nonEmptyText } from "../../input/byte-text.js";

@@ -1,9 +1,7 @@
 import type { HistoryEntry } from "@raftkv/client";
 import { visible } from "@raftkv/node/visible-text";
-import type { Context } from "../../base/context.js";
-import { CliError, usageError } from "../../base/errors.js";
-import { EXIT } from "../../base/exit-codes.js";
-import type { ExitCode } from "../../base/exit-codes.js";
+import type { Context, ExitCode } from "@raftkv/base/command";
+import { CliError, EXIT, usageError } from "@raftkv/base/command";
 import { spanOf } from "../../export/chunks.js";
 import { requireLatest, withBackup } from "../../input/backup-source.js";
 import type { BackupArguments } from "../../input/backup-source.js";

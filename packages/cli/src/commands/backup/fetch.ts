@@ -1,14 +1,12 @@
 // `raftkv backup fetch` replays a continuous backup up to one moment, and writes that state as a snapshot file.
 import { shellWord } from "@raftkv/node/visible-text";
-import type { Context } from "../../base/context.js";
-import { EXIT } from "../../base/exit-codes.js";
-import type { ExitCode } from "../../base/exit-codes.js";
+import type { Context, ExitCode } from "@raftkv/base/command";
+import { EXIT, counted } from "@raftkv/base/command";
 import { readPointOf } from "../../connect/read-point.js";
 import type { ReadPointArguments } from "../../connect/read-point.js";
 import { unescapeText } from "../../input/arguments.js";
 import { requireLatest, reachedText, withBackup } from "../../input/backup-source.js";
 import type { BackupArguments } from "../../input/backup-source.js";
-import { counted } from "../../input/numbers.js";
 import { say, sayJson } from "../../output/output.js";
 import { snapshotTarget } from "../snapshot/target.js";
 import { markJson } from "./list.js";

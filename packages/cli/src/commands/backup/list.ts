@@ -1,13 +1,10 @@
 // `raftkv backup list` shows what a location can restore, for each cluster that has backed up there. A "period" runs
 // from a snapshot to the end of the unbroken log after it, and every moment in it can be restored.
 import { formatSize } from "@raftkv/base";
-import type { Context } from "../../base/context.js";
-import { CliError } from "../../base/errors.js";
-import { EXIT } from "../../base/exit-codes.js";
-import type { ExitCode } from "../../base/exit-codes.js";
+import type { Context, ExitCode } from "@raftkv/base/command";
+import { CliError, EXIT, counted } from "@raftkv/base/command";
 import { withCatalog } from "../../input/backup-source.js";
 import { shownMoment } from "../../input/moment.js";
-import { counted } from "../../input/numbers.js";
 import { sayJson, sayTable } from "../../output/output.js";
 
 /** One moment of a backup. */

@@ -1,14 +1,12 @@
 // `raftkv backup verify` rehearses a restore. A location holds a backup for each cluster that has written there, and a
 // restore creates a new cluster. `--all` verifies the earlier clusters too, since their moments can still be restored.
 import { visible } from "@raftkv/node/visible-text";
-import type { Context } from "../../base/context.js";
-import { EXIT } from "../../base/exit-codes.js";
-import type { ExitCode } from "../../base/exit-codes.js";
+import type { Context, ExitCode } from "@raftkv/base/command";
+import { EXIT, counted } from "@raftkv/base/command";
 import { withBackup, withCatalog } from "../../input/backup-source.js";
 import type { BackupArguments } from "../../input/backup-source.js";
 import { parseLongDuration } from "../../input/duration.js";
 import { shownMoment } from "../../input/moment.js";
-import { counted } from "../../input/numbers.js";
 import { say, sayJson } from "../../output/output.js";
 import { markJson } from "./list.js";
 

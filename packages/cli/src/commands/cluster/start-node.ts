@@ -1,19 +1,25 @@
 // Brings a node of the local cluster back. One that has lost its votes and its log returns as a new member (R25).
 import { setTimeout as sleep } from "node:timers/promises";
 import { ignoredVariables } from "@raftkv/node/internal/light";
-import type { Context } from "../../base/context.js";
-import { CliError, reportOf, usageError } from "../../base/errors.js";
-import { EXIT } from "../../base/exit-codes.js";
-import { clusterIdIn, requireCluster, requireNode } from "../../cluster-dir/directory.js";
-import type { ClusterNode } from "../../cluster-dir/directory.js";
-import { isRunning, runningNodes } from "../../cluster-dir/running.js";
-import { waitUntil } from "../../cluster-dir/wait.js";
-import { withRemembered } from "../../cluster/node-environment.js";
-import type { LogReader } from "../../cluster/node-environment.js";
-import { isWiped, readNodeOptions } from "../../cluster/spawn.js";
-import { NO_TLS_FLAGS, startNode, tlsOfNodes } from "../../cluster/start.js";
+import {
+  clusterIdIn,
+  isRunning,
+  isWiped,
+  probeVoting,
+  readNodeOptions,
+  requireCluster,
+  requireNode,
+  runningNodes,
+  startNode,
+  tlsOfNodes,
+  waitUntil,
+  withRemembered,
+} from "@raftkv/launcher";
+import type { ClusterNode, LogReader } from "@raftkv/launcher";
+import type { Context } from "@raftkv/base/command";
+import { CliError, EXIT, reportOf, usageError } from "@raftkv/base/command";
+import { NO_TLS_FLAGS, callerOf } from "../../connect/caller.js";
 import { withClient } from "../../connect/cluster-request.js";
-import { probeVoting } from "../../connect/probe.js";
 import { throttled } from "../../output/progress-lines.js";
 
 const POLL_MS = 200;
@@ -62,6 +68,7 @@ export function stoppedNodes(directory: string): string[] {
 export async function bringBack(context: Context, start: Start): Promise<ClusterNode> {
   const { directory, limitMs, name, reader } = start;
   const { env } = context;
+  const caller = callerOf(context, reader);
   const report = (line: string): void => void context.err.write(`${line}\n`);
   const state = requireCluster(directory);
   const node = requireNode(state, name);
@@ -71,18 +78,17 @@ export async function bringBack(context: Context, start: Start): Promise<Cluster
     report(`note: FSM_SYNC_MODE=${options.fsmSyncMode} applies only to this start of ${name}`);
   const joinsByItself = options.auto === true || options.start === "join";
   if (joinsByItself || isRunning(directory, node) || !isWiped(directory, node))
-    return startNode(directory, name, limitMs, env, throttled(report), reader);
+    return startNode(directory, name, limitMs, caller, throttled(report));
   report(`${name}'s data directory is empty, so it rejoins as a new member and copies the data …`);
   await replaceMember(context, start);
   const started = await startNode(
     directory,
     name,
     limitMs,
-    { ...env, RAFTKV_JOIN: "true" },
+    { ...caller, env: { ...env, RAFTKV_JOIN: "true" } },
     throttled(report),
-    reader,
   );
-  const votes = async () => (await probeVoting(node.client, limitMs, tlsOfNodes(options, env))).ok;
+  const votes = async () => (await probeVoting(node.client, limitMs, tlsOfNodes(options, caller))).ok;
   if (await waitUntil(votes, { limitMs, everyMs: POLL_MS })) return started;
   throw new CliError(
     "START_FAILED",

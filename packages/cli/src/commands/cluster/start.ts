@@ -1,19 +1,21 @@
 import { dirname, relative } from "node:path";
 import { ignoredVariables } from "@raftkv/node/internal/light";
 import { shellWord } from "@raftkv/node/visible-text";
-import { findCluster, readClusterOrNull } from "../../cluster-dir/directory.js";
-import type { ClusterNode } from "../../cluster-dir/directory.js";
-import type { ClusterWish } from "../../cluster/plan.js";
-import { endedNodes, startCluster, waitUntilServing } from "../../cluster/start.js";
-import type { EndedNode, StartedCluster } from "../../cluster/start.js";
-import { stopNodes, stopProcesses } from "../../cluster/stop.js";
-import { listenForStop, watchNodes } from "../../cluster/supervise.js";
-import type { StopSignal } from "../../cluster/supervise.js";
-import type { Context } from "../../base/context.js";
-import { formatDuration } from "../../input/duration.js";
-import { CliError } from "../../base/errors.js";
-import { EXIT } from "../../base/exit-codes.js";
-import type { ExitCode } from "../../base/exit-codes.js";
+import {
+  endedNodes,
+  findCluster,
+  listenForStop,
+  readClusterOrNull,
+  startCluster,
+  stopNodes,
+  stopProcesses,
+  waitUntilServing,
+  watchNodes,
+} from "@raftkv/launcher";
+import type { ClusterNode, ClusterWish, EndedNode, StartedCluster, StopSignal } from "@raftkv/launcher";
+import type { Context, ExitCode } from "@raftkv/base/command";
+import { CliError, EXIT, formatDuration } from "@raftkv/base/command";
+import { callerOf } from "../../connect/caller.js";
 import { say, sayJson, sayTable } from "../../output/output.js";
 import { throttled } from "../../output/progress-lines.js";
 
@@ -161,8 +163,7 @@ async function startAndSupervise(
   const cluster = await startCluster(
     directory,
     options.wish,
-    context.env,
-    options.json ? "program" : "person",
+    callerOf(context, options.json ? "program" : "person"),
   );
   const count = cluster.state.nodes.length;
   report(

@@ -1,8 +1,6 @@
 import type { Argv } from "yargs";
-import type { Chosen, Context } from "../../base/context.js";
-import { CliError, usageError } from "../../base/errors.js";
-import { EXIT } from "../../base/exit-codes.js";
-import type { ExitCode } from "../../base/exit-codes.js";
+import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
+import { CliError, EXIT, usageError } from "@raftkv/base/command";
 import type { Change } from "../../config/plan.js";
 import { Release } from "../../config/release.js";
 import { ownClientName, withClient } from "../../connect/cluster-request.js";

@@ -1,6 +1,6 @@
 import type { Argv } from "yargs";
-import type { Chosen, Context } from "../../base/context.js";
-import { usageError } from "../../base/errors.js";
+import type { Chosen, Context } from "@raftkv/base/command";
+import { usageError } from "@raftkv/base/command";
 import { warningOnce } from "../../config/follow.js";
 import type { Following } from "../../config/follow.js";
 import { withClient } from "../../connect/cluster-request.js";

@@ -1,10 +1,9 @@
 import { randomBytes } from "node:crypto";
 import { hostname } from "node:os";
 import type { Argv } from "yargs";
-import type { Chosen, Context } from "../../base/context.js";
-import { HEEDED_SIGNALS } from "../../base/ending-signals.js";
-import { usageError } from "../../base/errors.js";
-import { Child, outerTags } from "../../child/child.js";
+import type { Chosen, Context } from "@raftkv/base/command";
+import { Child, HEEDED_SIGNALS, outerTags } from "@raftkv/launcher";
+import { usageError } from "@raftkv/base/command";
 import { environmentsOf } from "../../config/environments.js";
 import { Restarter } from "../../config/fleet/restarter.js";
 import type { Fleet, Program } from "../../config/fleet/restarter.js";

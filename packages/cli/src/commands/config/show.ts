@@ -1,8 +1,6 @@
 import type { Argv } from "yargs";
-import type { Chosen, Context } from "../../base/context.js";
-import { CliError } from "../../base/errors.js";
-import { EXIT } from "../../base/exit-codes.js";
-import type { ExitCode } from "../../base/exit-codes.js";
+import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
+import { CliError, EXIT, counted } from "@raftkv/base/command";
 import { readStored } from "../../config/stored.js";
 import { withClient } from "../../connect/cluster-request.js";
 import { readPointOf, revisionOf } from "../../connect/read-point.js";
@@ -10,7 +8,6 @@ import type { ReadPointArguments } from "../../connect/read-point.js";
 import { quoted } from "../../export/naming.js";
 import { WRITTEN_FORMATS, cannotHold, fileText } from "../../formats/write.js";
 import type { WrittenFormat } from "../../formats/write.js";
-import { counted } from "../../input/numbers.js";
 import { clusterOptions, textOption } from "../../input/shared-options.js";
 import { sayChunk, textOf } from "../../output/output.js";
 import { readOptions } from "../kv/options.js";

@@ -1,8 +1,7 @@
 import { visible } from "@raftkv/node/visible-text";
 import type { Argv } from "yargs";
-import type { Chosen, Context } from "../../base/context.js";
-import { EXIT } from "../../base/exit-codes.js";
-import type { ExitCode } from "../../base/exit-codes.js";
+import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
+import { EXIT } from "@raftkv/base/command";
 import { awaitRollout, lookAt, revisionOf, wayBack } from "../../config/fleet/rollout.js";
 import type { Rollout } from "../../config/fleet/rollout.js";
 import { warningOnce } from "../../config/follow.js";

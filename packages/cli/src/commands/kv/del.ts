@@ -1,12 +1,10 @@
 import type { DeleteResult, Range } from "@raftkv/client";
 import type { Argv } from "yargs";
+import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
+import { CliError, EXIT, usageError } from "@raftkv/base/command";
 import { ownClientName, withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
 import { suggested, withEndpoints } from "../../connect/suggestion.js";
-import type { Chosen, Context } from "../../base/context.js";
-import { CliError, usageError } from "../../base/errors.js";
-import { EXIT } from "../../base/exit-codes.js";
-import type { ExitCode } from "../../base/exit-codes.js";
 import { deletedRange, keysOf } from "../../input/key-arguments.js";
 import type { KeyArguments } from "../../input/key-arguments.js";
 import type { Encoding } from "../../input/byte-text.js";

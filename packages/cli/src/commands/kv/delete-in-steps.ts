@@ -1,11 +1,9 @@
 import type { Client } from "@raftkv/client";
+import type { Context } from "@raftkv/base/command";
+import { CliError, EXIT, counted } from "@raftkv/base/command";
 import { withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
-import type { Context } from "../../base/context.js";
-import { CliError } from "../../base/errors.js";
-import { EXIT } from "../../base/exit-codes.js";
 import { quoted } from "../../export/naming.js";
-import { counted } from "../../input/numbers.js";
 import { Progress } from "../../output/progress-lines.js";
 import { chunksOf, isIn, streamsIn } from "../../export/chunks.js";
 import type { Span } from "../../export/chunks.js";

@@ -1,9 +1,8 @@
 import type { Argv } from "yargs";
+import type { Chosen } from "@raftkv/base/command";
+import { CliError, EXIT } from "@raftkv/base/command";
 import { argumentBytes, encodedBytes } from "../../input/byte-text.js";
 import { withClient } from "../../connect/cluster-request.js";
-import type { Chosen } from "../../base/context.js";
-import { CliError } from "../../base/errors.js";
-import { EXIT } from "../../base/exit-codes.js";
 import { keyValueJson } from "../../input/key-value-text.js";
 import { readPointOf, revisionOf } from "../../connect/read-point.js";
 import { sayBytes, sayJson } from "../../output/output.js";

@@ -2,10 +2,8 @@
 import type { Author, Client, HistoryEntry, HistoryResult } from "@raftkv/client";
 import { QUEUES_PREFIX } from "@raftkv/client/internal/names";
 import type { Argv } from "yargs";
-import type { Chosen, Context } from "../../base/context.js";
-import { CliError, usageError } from "../../base/errors.js";
-import { EXIT } from "../../base/exit-codes.js";
-import type { ExitCode } from "../../base/exit-codes.js";
+import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
+import { CliError, EXIT, counted, usageError } from "@raftkv/base/command";
 import { withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
 import { readPointOf, readPointOptions, revisionOf } from "../../connect/read-point.js";
@@ -16,7 +14,7 @@ import { argumentBytes, shownBytes, textArgument } from "../../input/byte-text.j
 import type { Encoding } from "../../input/byte-text.js";
 import type { KeyArguments } from "../../input/key-arguments.js";
 import { parsePastMoment, shownMoment } from "../../input/moment.js";
-import { counted, wholeNumber } from "../../input/numbers.js";
+import { wholeNumber } from "../../input/numbers.js";
 import { flagOption, textOption } from "../../input/shared-options.js";
 import { bytesFields, printNote, sayJson, sayTable } from "../../output/output.js";
 import { rangeOptions } from "./options.js";

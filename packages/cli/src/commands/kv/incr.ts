@@ -1,11 +1,9 @@
 import type { RaftKvError } from "@raftkv/client";
 import type { Argv } from "yargs";
+import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
+import { EXIT, usageError } from "@raftkv/base/command";
 import { withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
-import type { Chosen, Context } from "../../base/context.js";
-import { usageError } from "../../base/errors.js";
-import { EXIT } from "../../base/exit-codes.js";
-import type { ExitCode } from "../../base/exit-codes.js";
 import { unescapeText } from "../../input/arguments.js";
 import { argumentBytes } from "../../input/byte-text.js";
 import type { Encoding } from "../../input/byte-text.js";

@@ -1,6 +1,6 @@
 import type { Range } from "@raftkv/client";
 import type { Argv } from "yargs";
-import { usageError } from "../../base/errors.js";
+import { usageError } from "@raftkv/base/command";
 import { readPointOptions } from "../../connect/read-point.js";
 import { spanOf } from "../../export/chunks.js";
 import { parseLongDuration } from "../../input/duration.js";

@@ -1,15 +1,13 @@
 import type { Argv } from "yargs";
+import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
+import { EXIT, usageError } from "@raftkv/base/command";
 import { bytesOf } from "../../input/arguments.js";
 import { argumentBytes, encodedBytes, inputBytes } from "../../input/byte-text.js";
 import type { Encoding } from "../../input/byte-text.js";
 import { dataInput } from "../../connect/login.js";
 import { withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
-import type { Chosen, Context } from "../../base/context.js";
 import { findEndpoints } from "../../connect/endpoints.js";
-import { usageError } from "../../base/errors.js";
-import { EXIT } from "../../base/exit-codes.js";
-import type { ExitCode } from "../../base/exit-codes.js";
 import { keyValueJson } from "../../input/key-value-text.js";
 import { leaseId } from "../../input/numbers.js";
 import { say, sayBytes, sayJson } from "../../output/output.js";

@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
-import type { Context } from "../../base/context.js";
+import type { Context } from "@raftkv/base/command";
 
 /** A period that begins at least this long after the note was written is about another incident, and ignores it. */
 const CONTINUES_MS = 3_600_000;

@@ -2,15 +2,14 @@
 // work. This file fixes the period, so that an interrupted run can continue, and prints the follow-up commands.
 import type { Client, UndoOptions } from "@raftkv/client";
 import type { Argv } from "yargs";
-import type { Chosen, Context } from "../../base/context.js";
-import { usageError } from "../../base/errors.js";
-import type { ExitCode } from "../../base/exit-codes.js";
+import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
+import { counted, usageError } from "@raftkv/base/command";
 import { ownClientName } from "../../connect/cluster-request.js";
 import { findEndpoints } from "../../connect/endpoints.js";
 import type { Encoding } from "../../input/byte-text.js";
 import { keyRangeOf, keysOf } from "../../input/key-arguments.js";
 import { isTimeAgo } from "../../input/moment.js";
-import { counted, wholeNumber } from "../../input/numbers.js";
+import { wholeNumber } from "../../input/numbers.js";
 import { flagOption, textOption } from "../../input/shared-options.js";
 import { printNote, sayTable } from "../../output/output.js";
 import { YES, rangeOptions, refuseEmptyStart } from "./options.js";

@@ -1,12 +1,10 @@
 import type { OperationResult, TxnResult } from "@raftkv/client";
 import type { Argv } from "yargs";
+import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
+import { EXIT, usageError } from "@raftkv/base/command";
 import { dataInput } from "../../connect/login.js";
 import { withClient } from "../../connect/cluster-request.js";
-import type { Chosen, Context } from "../../base/context.js";
 import { findEndpoints } from "../../connect/endpoints.js";
-import { usageError } from "../../base/errors.js";
-import { EXIT } from "../../base/exit-codes.js";
-import type { ExitCode } from "../../base/exit-codes.js";
 import { keyValueJson, keyValueLine } from "../../input/key-value-text.js";
 import type { Encodings, FoundKey } from "../../input/key-value-text.js";
 import { say, sayJson } from "../../output/output.js";

@@ -1,4 +1,4 @@
-import type { Context } from "../../base/context.js";
+import type { Context } from "@raftkv/base/command";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
 import { suggested } from "../../connect/suggestion.js";
 import { unescapeText } from "../../input/arguments.js";

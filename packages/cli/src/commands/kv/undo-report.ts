@@ -3,13 +3,10 @@
 // "blocking" and --partial is not given. For `kv revert` only some skips are blocking, and for the others all but
 // those of a bench's keys are.
 import type { RevertResult, SkipReason, UndoResult } from "@raftkv/client";
-import type { Context } from "../../base/context.js";
-import { CliError } from "../../base/errors.js";
-import { EXIT } from "../../base/exit-codes.js";
-import type { ExitCode } from "../../base/exit-codes.js";
+import type { Context, ExitCode } from "@raftkv/base/command";
+import { CliError, EXIT, counted } from "@raftkv/base/command";
 import { shownBytes } from "../../input/byte-text.js";
 import type { Encoding } from "../../input/byte-text.js";
-import { counted } from "../../input/numbers.js";
 import { bytesFields, say, sayChunk, sayJson } from "../../output/output.js";
 import { someKeys } from "./history.js";
 

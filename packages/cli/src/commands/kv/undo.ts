@@ -1,9 +1,8 @@
 // `raftkv kv undo` and `kv undelete`, and the function `run`, which `kv revert` shares with them.
 import type { Client, UndoOptions } from "@raftkv/client";
 import type { Argv } from "yargs";
-import type { Chosen, Context } from "../../base/context.js";
-import { CliError, usageError } from "../../base/errors.js";
-import type { ExitCode } from "../../base/exit-codes.js";
+import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
+import { CliError, counted, usageError } from "@raftkv/base/command";
 import { withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
 import { textArgument } from "../../input/byte-text.js";
@@ -11,7 +10,7 @@ import type { Encoding } from "../../input/byte-text.js";
 import { keysOf } from "../../input/key-arguments.js";
 import type { KeyArguments } from "../../input/key-arguments.js";
 import { meansYesterday, parseLastMoment, parsePastMoment, shownMoment } from "../../input/moment.js";
-import { counted, wholeNumber } from "../../input/numbers.js";
+import { wholeNumber } from "../../input/numbers.js";
 import { flagOption, textOption } from "../../input/shared-options.js";
 import { Progress, throttled } from "../../output/progress-lines.js";
 import { rangeOptions } from "./options.js";

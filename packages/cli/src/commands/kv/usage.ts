@@ -1,7 +1,7 @@
 import type { Usage } from "@raftkv/client";
 import type { Argv } from "yargs";
-import type { Chosen } from "../../base/context.js";
-import { EXIT } from "../../base/exit-codes.js";
+import type { Chosen } from "@raftkv/base/command";
+import { EXIT } from "@raftkv/base/command";
 import { withClient } from "../../connect/cluster-request.js";
 import { argumentBytes, shownBytes } from "../../input/byte-text.js";
 import { wholeNumber } from "../../input/numbers.js";

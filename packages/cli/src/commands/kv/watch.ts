@@ -1,12 +1,10 @@
 import type { Client, WatchEvent } from "@raftkv/client";
 import type { Argv } from "yargs";
+import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
+import { EXIT, usageError } from "@raftkv/base/command";
 import { encodedBytes } from "../../input/byte-text.js";
 import { withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
-import type { Chosen, Context } from "../../base/context.js";
-import { usageError } from "../../base/errors.js";
-import { EXIT } from "../../base/exit-codes.js";
-import type { ExitCode } from "../../base/exit-codes.js";
 import { keysOf } from "../../input/key-arguments.js";
 import type { KeyArguments } from "../../input/key-arguments.js";
 import { keyValueJson, lineOf } from "../../input/key-value-text.js";

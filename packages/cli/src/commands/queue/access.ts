@@ -2,9 +2,8 @@
 import type { Client, Queue } from "@raftkv/client";
 import { Layout, rootOf } from "@raftkv/client/internal/names";
 import { shellWord } from "@raftkv/node/visible-text";
-import type { Context } from "../../base/context.js";
-import { CliError } from "../../base/errors.js";
-import { EXIT } from "../../base/exit-codes.js";
+import type { Context } from "@raftkv/base/command";
+import { CliError, EXIT } from "@raftkv/base/command";
 import { withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
 import { nonEmptyText, shownBytes } from "../../input/byte-text.js";

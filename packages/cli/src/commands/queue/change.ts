@@ -2,15 +2,13 @@
 // --namespace is wrong, and returns advice or null. A dead job is one that has failed for good.
 import type { Client, JobOptions, Queue } from "@raftkv/client";
 import { Layout } from "@raftkv/client/internal/names";
-import type { Context } from "../../base/context.js";
-import { CliError, usageError } from "../../base/errors.js";
-import { EXIT } from "../../base/exit-codes.js";
-import type { ExitCode } from "../../base/exit-codes.js";
+import type { Context, ExitCode } from "@raftkv/base/command";
+import { CliError, EXIT, counted, usageError } from "@raftkv/base/command";
 import { dataInput } from "../../connect/login.js";
 import { suggested } from "../../connect/suggestion.js";
 import { nonEmptyText } from "../../input/byte-text.js";
 import { parseLongDuration } from "../../input/duration.js";
-import { counted, wholeNumber } from "../../input/numbers.js";
+import { wholeNumber } from "../../input/numbers.js";
 import { readText } from "../../input/standard-input.js";
 import { say, sayJson } from "../../output/output.js";
 import {

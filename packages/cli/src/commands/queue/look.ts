@@ -2,10 +2,8 @@
 // missing, and returns advice or null. `hintAtPause` prints a hint if the queue is paused.
 import type { DeadJob, JobInfo, JobState, QueueCounts, Schedule } from "@raftkv/client";
 import { formatLongDuration } from "@raftkv/node/duration";
-import type { Context } from "../../base/context.js";
-import { EXIT } from "../../base/exit-codes.js";
-import type { ExitCode } from "../../base/exit-codes.js";
-import { formatDuration } from "../../input/duration.js";
+import type { Context, ExitCode } from "@raftkv/base/command";
+import { EXIT, formatDuration } from "@raftkv/base/command";
 import { wholeNumber } from "../../input/numbers.js";
 import { say, sayJson, sayTable } from "../../output/output.js";
 import type { Cell } from "../../output/output.js";

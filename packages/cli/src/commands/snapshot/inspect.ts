@@ -1,9 +1,7 @@
 import type { SnapshotFileError, SnapshotInspection } from "@raftkv/node";
+import type { Context, ExitCode } from "@raftkv/base/command";
+import { CliError, EXIT } from "@raftkv/base/command";
 import { unescapeText } from "../../input/arguments.js";
-import type { Context } from "../../base/context.js";
-import { CliError } from "../../base/errors.js";
-import { EXIT } from "../../base/exit-codes.js";
-import type { ExitCode } from "../../base/exit-codes.js";
 import { withSnapshotFile } from "../../input/snapshot-file.js";
 import { say, sayJson } from "../../output/output.js";
 import { bytesProgress } from "../../output/progress-lines.js";

@@ -4,27 +4,26 @@ import { existsSync, readdirSync, statSync } from "node:fs";
 import { resolve } from "node:path";
 import type { InitialMember, RestoreOptions, Restored } from "@raftkv/node";
 import { shellWord, visible } from "@raftkv/node/visible-text";
-import { unescapeText } from "../../input/arguments.js";
-import { splitAddress } from "../../base/address.js";
 import {
   DEFAULT_DIRECTORY,
+  checkWish,
   isForeignFile,
+  makeDirectory,
   nodeDirectory,
+  planCluster,
   readCluster,
+  removeEmpty,
+  splitAddress,
+  untilSignalled,
+  withClusterLock,
   writeCluster,
-} from "../../cluster-dir/directory.js";
-import type { ClusterState } from "../../cluster-dir/directory.js";
-import { withClusterLock } from "../../cluster-dir/lock.js";
-import { makeDirectory, removeEmpty } from "../../cluster-dir/make-directory.js";
-import { checkWish, planCluster } from "../../cluster/plan.js";
-import type { ClusterWish } from "../../cluster/plan.js";
-import type { Context } from "../../base/context.js";
+} from "@raftkv/launcher";
+import type { ClusterState, ClusterWish } from "@raftkv/launcher";
+import type { Context, ExitCode } from "@raftkv/base/command";
+import { EXIT, counted, usageError } from "@raftkv/base/command";
+import { unescapeText } from "../../input/arguments.js";
 import { directoryArgument } from "../../input/directory-argument.js";
-import { untilSignalled } from "../../base/ending-signals.js";
-import { usageError } from "../../base/errors.js";
-import { EXIT } from "../../base/exit-codes.js";
-import type { ExitCode } from "../../base/exit-codes.js";
-import { counted, wholeNumber } from "../../input/numbers.js";
+import { wholeNumber } from "../../input/numbers.js";
 import { say, sayJson } from "../../output/output.js";
 import { readPointOf } from "../../connect/read-point.js";
 import type { ReadPointArguments } from "../../connect/read-point.js";

@@ -1,27 +1,23 @@
 import type { IncomingMessage } from "node:http";
 import type { SnapshotFileParser } from "@raftkv/node";
+import { denialOf, probeReason, requestAlong, whyNoAnswer, whyNoTls } from "@raftkv/launcher";
+import type { Login, Route, Tls } from "@raftkv/launcher";
+import type { Context, ExitCode } from "@raftkv/base/command";
+import { CliError, EXIT, counted } from "@raftkv/base/command";
 import { unescapeText } from "../../input/arguments.js";
-import { requestAlong } from "../../connect/route.js";
-import type { Route } from "../../connect/route.js";
-import { denialOf, probeReason } from "../../connect/probe.js";
-import type { Context } from "../../base/context.js";
 import { parseDuration } from "../../input/duration.js";
 import { findEndpoints, namedCluster, stoppedHint, wantedCluster } from "../../connect/endpoints.js";
 import type { ClusterIdArgument } from "../../connect/endpoints.js";
-import { CliError } from "../../base/errors.js";
-import { EXIT } from "../../base/exit-codes.js";
-import type { ExitCode } from "../../base/exit-codes.js";
 import { endpointsOfOneCluster, readNodeRows } from "../../connect/node-table.js";
-import { counted } from "../../input/numbers.js";
 import { say, sayJson } from "../../output/output.js";
 import { downloadProgress } from "../../output/progress-lines.js";
 import { resumed } from "./resumed.js";
 import type { AskAgain } from "./resumed.js";
 import { snapshotTarget } from "./target.js";
 import { findLogin, withLoginHint } from "../../connect/login.js";
-import type { Login, LoginArguments } from "../../connect/login.js";
-import { findTls, whyNoAnswer, whyNoTls } from "../../connect/tls.js";
-import type { Tls, TlsArguments } from "../../connect/tls.js";
+import type { LoginArguments } from "../../connect/login.js";
+import { findTls } from "../../connect/tls-options.js";
+import type { TlsArguments } from "../../connect/tls-options.js";
 
 export interface SaveArguments extends TlsArguments, ClusterIdArgument, LoginArguments {
   readonly file: string;

@@ -1,9 +1,8 @@
 import type { AppendResult, RaftKvError, StreamWriter } from "@raftkv/client";
-import type { Context } from "../../base/context.js";
-import { usageError } from "../../base/errors.js";
+import type { Context } from "@raftkv/base/command";
+import { counted, usageError } from "@raftkv/base/command";
 import { decodeBytes } from "../../input/byte-text.js";
 import type { Encoding } from "../../input/byte-text.js";
-import { counted } from "../../input/numbers.js";
 import type { Ahead } from "./read-ahead.js";
 
 const STALLED_MS = 5_000;

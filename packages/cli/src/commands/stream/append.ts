@@ -4,18 +4,16 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { NOT_TEXT } from "@raftkv/base";
 import type { Client } from "@raftkv/client";
 import type { Argv } from "yargs";
+import { untilSignalled } from "@raftkv/launcher";
+import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
+import { CliError, EXIT, counted, usageError } from "@raftkv/base/command";
 import { dataInput } from "../../connect/login.js";
 import { withClient } from "../../connect/cluster-request.js";
-import type { Chosen, Context } from "../../base/context.js";
-import { untilSignalled } from "../../base/ending-signals.js";
-import { CliError, usageError } from "../../base/errors.js";
-import { EXIT } from "../../base/exit-codes.js";
-import type { ExitCode } from "../../base/exit-codes.js";
 import type { Encoding } from "../../input/byte-text.js";
 import { nonEmptyText } from "../../input/byte-text.js";
 import { kindOf } from "../../input/file-kinds.js";
 import { parseDuration } from "../../input/duration.js";
-import { counted, wholeNumber } from "../../input/numbers.js";
+import { wholeNumber } from "../../input/numbers.js";
 import { say, sayJson } from "../../output/output.js";
 import {
   encodingOption,

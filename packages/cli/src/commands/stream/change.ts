@@ -1,10 +1,9 @@
 import type { Argv } from "yargs";
+import type { Chosen } from "@raftkv/base/command";
+import { EXIT, counted, usageError } from "@raftkv/base/command";
 import { withClient } from "../../connect/cluster-request.js";
-import type { Chosen } from "../../base/context.js";
-import { usageError } from "../../base/errors.js";
-import { EXIT } from "../../base/exit-codes.js";
 import { nonEmptyText } from "../../input/byte-text.js";
-import { counted, wholeNumber } from "../../input/numbers.js";
+import { wholeNumber } from "../../input/numbers.js";
 import { say, sayJson } from "../../output/output.js";
 import { flagOption } from "../../input/shared-options.js";
 import { streamOptions } from "./options.js";

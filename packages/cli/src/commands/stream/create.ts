@@ -1,13 +1,12 @@
 import type { MemberInfo, StreamCreateOptions } from "@raftkv/client";
 import type { Argv } from "yargs";
-import { probeMetrics } from "../../connect/probe.js";
+import { probeMetrics } from "@raftkv/launcher";
+import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
+import { EXIT } from "@raftkv/base/command";
 import { withClient } from "../../connect/cluster-request.js";
 import { findEndpoints } from "../../connect/endpoints.js";
 import { findLogin } from "../../connect/login.js";
-import { findTls } from "../../connect/tls.js";
-import type { Chosen, Context } from "../../base/context.js";
-import { EXIT } from "../../base/exit-codes.js";
-import type { ExitCode } from "../../base/exit-codes.js";
+import { findTls } from "../../connect/tls-options.js";
 import { unescapeText } from "../../input/arguments.js";
 import { nonEmptyText } from "../../input/byte-text.js";
 import { parseDuration, parseLongDuration } from "../../input/duration.js";

@@ -1,10 +1,8 @@
 import type { StreamReadOptions, StreamRecord } from "@raftkv/client";
 import type { Argv } from "yargs";
+import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
+import { EXIT, usageError } from "@raftkv/base/command";
 import { withClient } from "../../connect/cluster-request.js";
-import type { Chosen, Context } from "../../base/context.js";
-import { usageError } from "../../base/errors.js";
-import { EXIT } from "../../base/exit-codes.js";
-import type { ExitCode } from "../../base/exit-codes.js";
 import { encodedBytes, nonEmptyText } from "../../input/byte-text.js";
 import type { Encoding } from "../../input/byte-text.js";
 import { wholeNumber } from "../../input/numbers.js";

@@ -1,10 +1,9 @@
 import type { ConsumerLag, StreamInfo } from "@raftkv/client";
 import { formatLongDuration } from "@raftkv/node/duration";
 import type { Argv } from "yargs";
+import type { Chosen } from "@raftkv/base/command";
+import { CliError, EXIT } from "@raftkv/base/command";
 import { withClient } from "../../connect/cluster-request.js";
-import type { Chosen } from "../../base/context.js";
-import { CliError } from "../../base/errors.js";
-import { EXIT } from "../../base/exit-codes.js";
 import { nonEmptyText, shownBytes, textArgument } from "../../input/byte-text.js";
 import { wholeNumber } from "../../input/numbers.js";
 import { say, sayJson, sayTable } from "../../output/output.js";

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { formatDuration } from "../../input/duration.js";
+import { formatDuration } from "@raftkv/base/command";
 import type { Wanted } from "../environments.js";
 import { RETRY_MS, pause } from "../follow.js";
 import type { Variables } from "../variables.js";

@@ -338,7 +338,7 @@ export const BROKEN_BUILDS: readonly BrokenBuild[] = [
       kind: "jepsen",
       patches: [
         {
-          url: new URL("link.js", import.meta.resolve("@raftkv/cli/internal/chaos")).href,
+          url: new URL("link.js", import.meta.resolve("@raftkv/server/proxy")).href,
           original: "if (this.quality.cut)",
           replacement: "if (false)",
         },

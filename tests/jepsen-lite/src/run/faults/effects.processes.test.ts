@@ -1,6 +1,6 @@
 import { assert } from "chai";
 import { rmSync } from "node:fs";
-import type { StruckFault } from "@raftkv/cli/internal/chaos";
+import type { StruckFault } from "@raftkv/chaos";
 import { LIGHT_NODES } from "@raftkv/kit/harness/light-nodes";
 import { Random, temporaryDirectory, until } from "@raftkv/kit";
 import { Testbed } from "../testbed/testbed.js";

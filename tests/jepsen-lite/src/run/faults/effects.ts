@@ -1,4 +1,4 @@
-import type { StruckFault } from "@raftkv/cli/internal/chaos";
+import type { StruckFault } from "@raftkv/chaos";
 
 /** The totals for one kind of fault. */
 export interface Effect {

@@ -1,6 +1,6 @@
 import { setMaxListeners } from "node:events";
 import { setTimeout as pause } from "node:timers/promises";
-import type { PlannedFault, StruckFault } from "@raftkv/cli/internal/chaos";
+import type { PlannedFault, StruckFault } from "@raftkv/chaos";
 
 /** Injects the faults at their scheduled times, and resolves when the last one is over. */
 export async function playFaults<Cluster>(

@@ -1,5 +1,5 @@
 import { assert } from "chai";
-import { FAULTS, planRound, sharesGroup } from "@raftkv/cli/internal/chaos";
+import { FAULTS, planRound, sharesGroup } from "@raftkv/chaos";
 import { Random } from "@raftkv/kit";
 import { NEMESES } from "../nemeses/all.js";
 import { OPENING, planRun } from "./schedule.js";

@@ -1,5 +1,5 @@
-import { FAULTS, planFaults } from "@raftkv/cli/internal/chaos";
-import type { Nemesis, PlannedFault } from "@raftkv/cli/internal/chaos";
+import { FAULTS, planFaults } from "@raftkv/chaos";
+import type { Nemesis, PlannedFault } from "@raftkv/chaos";
 import type { Random } from "@raftkv/kit";
 import { NEMESES } from "../nemeses/all.js";
 import type { Testbed } from "../testbed/testbed.js";

@@ -1,5 +1,5 @@
 import { metricOf } from "@raftkv/kit";
-import { killed } from "@raftkv/cli/internal/chaos";
+import { killed } from "@raftkv/chaos";
 import { follower } from "./nemesis.js";
 import type { Nemesis } from "./nemesis.js";
 import { kill } from "./processes.js";

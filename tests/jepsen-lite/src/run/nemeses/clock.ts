@@ -1,4 +1,4 @@
-import { listed } from "@raftkv/cli/internal/chaos";
+import { listed } from "@raftkv/chaos";
 import { leaderOrAny, majorityOf } from "./nemesis.js";
 import type { Nemesis } from "./nemesis.js";
 

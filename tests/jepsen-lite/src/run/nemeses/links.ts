@@ -1,6 +1,6 @@
 import type { Random } from "@raftkv/kit";
-import { both, cut, healing, listed } from "@raftkv/cli/internal/chaos";
-import type { Cut, Network } from "@raftkv/cli/internal/chaos";
+import { both, cut, healing, listed } from "@raftkv/chaos";
+import type { Cut, Network } from "@raftkv/chaos";
 import { leaderOrAny } from "./nemesis.js";
 import type { Nemesis } from "./nemesis.js";
 

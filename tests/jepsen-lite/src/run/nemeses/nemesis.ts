@@ -1,4 +1,4 @@
-import type * as chaos from "@raftkv/cli/internal/chaos";
+import type * as chaos from "@raftkv/chaos";
 import type { Testbed } from "../testbed/testbed.js";
 
 export type Scene = chaos.Scene<Testbed>;

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from "node:timers/promises";
-import { killed, paused } from "@raftkv/cli/internal/chaos";
+import { killed, paused } from "@raftkv/chaos";
 import { follower, leaderOrAny, majorityOf } from "./nemesis.js";
 import type { Nemesis } from "./nemesis.js";
 

@@ -5,7 +5,7 @@ import { writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import type { Socket } from "node:net";
 import { join } from "node:path";
-import { Door } from "@raftkv/cli/internal/chaos";
+import { Door } from "@raftkv/server/proxy";
 import { until } from "@raftkv/kit";
 import { freePorts } from "@raftkv/node";
 

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { TLSSocket, connect, createSecureContext } from "node:tls";
-import type { PeerTls } from "@raftkv/cli/internal/chaos";
+import type { PeerTls } from "@raftkv/chaos";
 import { pemFile } from "@raftkv/kit";
 
 const FILES = { cert: pemFile("server"), key: pemFile("server-key"), ca: pemFile("ca") };

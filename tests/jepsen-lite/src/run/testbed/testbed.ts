@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { mkdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { Network } from "@raftkv/cli/internal/chaos";
+import { Network } from "@raftkv/chaos";
 import { until } from "@raftkv/kit";
 import type { Random } from "@raftkv/kit";
 import { AS_DEPLOYED, NodeFailure, describeEnd, leaderAmong, planCluster } from "@raftkv/kit/cluster";

@@ -1,5 +1,5 @@
 import { assert } from "chai";
-import { Pauses } from "@raftkv/cli/internal/chaos";
+import { Pauses } from "@raftkv/chaos";
 import { RaftKvError } from "@raftkv/client";
 import { Load } from "../load.js";
 

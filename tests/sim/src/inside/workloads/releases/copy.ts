@@ -1,6 +1,7 @@
 // A machine that runs the code of `raftkv config run --lock --check` under a supervisor. Only the program is made up.
-import { CliError, Restarter, environmentsOf } from "@raftkv/cli/internal";
-import type { Program } from "@raftkv/cli/internal";
+import { Restarter, environmentsOf } from "@raftkv/cli";
+import { CliError } from "@raftkv/base/command";
+import type { Program } from "@raftkv/cli";
 import type { Client } from "@raftkv/client";
 import type { Random } from "@raftkv/kit";
 import type { Machine, SimulatedCluster } from "@raftkv/kit/sim";

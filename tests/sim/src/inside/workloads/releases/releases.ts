@@ -1,8 +1,8 @@
 // Five copies of a program get good and bad releases, while they and the cluster fail (C26, C27). A bad release must
 // take down only one of them, a good one must reach all after the faults, and `config status --wait` must not be wrong.
 // Programs also crash with good releases, and every undo that the status advises is run.
-import { awaitRollout, revisionOf, wayBack } from "@raftkv/cli/internal";
-import type { Rollout } from "@raftkv/cli/internal";
+import { awaitRollout, revisionOf, wayBack } from "@raftkv/cli";
+import type { Rollout } from "@raftkv/cli";
 import { compare, put } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { willPass } from "@raftkv/client/internal";
