@@ -17,7 +17,6 @@ import {
 import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
 import { CliError, EXIT } from "@raftkv/base/command";
 import { callerOf } from "../connect/caller.js";
-import { unescapeText } from "../input/arguments.js";
 import { directoryArgument } from "../input/directory-argument.js";
 import { parseDuration } from "../input/duration.js";
 import { wholeNumber } from "../input/numbers.js";
@@ -210,9 +209,9 @@ export function register(parser: Argv, chosen: Chosen): Argv {
           .example("$0 cluster kill all", "crash all nodes at once; `cluster start` brings them back")
           .example("$0 cluster kill n2 --signal SIGSTOP", "pause the node; SIGCONT resumes it"),
       chosen.runs(async (context, argv) => {
-        const signal = parseSignal(unescapeText(argv.signal));
+        const signal = parseSignal(argv.signal);
         const directory = findDirectory(context, argv.dir);
-        let name = unescapeText(argv.node);
+        let name = argv.node;
         if (name === "leader")
           name =
             (signal === "SIGCONT" ? findPaused(directory) : null) ??
@@ -245,7 +244,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
           .example("$0 cluster start-node n2", "after `cluster kill n2`"),
       chosen.runs(async (context, argv) => {
         const limitMs = parseDuration("--timeout", argv.timeout);
-        const wanted = unescapeText(argv.node);
+        const wanted = argv.node;
         const directory = findDirectory(context, argv.dir);
         const reader = argv.json ? "program" : "person";
         const failures: unknown[] = [];

@@ -15,7 +15,6 @@ import type { FormatArguments } from "../formats/command.js";
 import { FORMATS, formatHint } from "../formats/formats.js";
 import { BUMP_REVISION, bumpOf, floorBeyond, fromEtcdOptions, wantsEtcd } from "../migration/options.js";
 import type { FromEtcdArguments } from "../migration/options.js";
-import { unescapeText } from "../input/arguments.js";
 import { isStandardInput } from "../input/standard-input.js";
 import { ExportReader } from "../export/export-reader.js";
 import { openInput } from "../input/named-input.js";
@@ -109,8 +108,7 @@ async function run(context: Context, argv: ImportArguments): Promise<ExitCode> {
   if (wantsEtcd(argv)) return (await import("./migration/import.js")).importFromEtcd(context, argv);
   const keysMax = argv.batch === undefined ? BATCH_KEYS : wholeNumber("--batch", argv.batch, 1);
   // This call fails early if there is no cluster, before the command waits for its input.
-  if (isStandardInput(unescapeText(argv.file)) && !argv.dryRun)
-    findEndpoints(argv.endpoints, context.env, context.cwd);
+  if (isStandardInput(argv.file) && !argv.dryRun) findEndpoints(argv.endpoints, context.env, context.cwd);
   const input = await openInput(context, argv.file, () => dataInput(argv, context));
   try {
     if (bumpOf(argv) !== null && input.kind?.id !== "etcd-json")

@@ -1,7 +1,6 @@
 import type { Argv } from "yargs";
 import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
 import { EXIT } from "@raftkv/base/command";
-import { unescapeText } from "../input/arguments.js";
 import { withClient } from "../connect/cluster-request.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
 import { say, sayJson } from "../output/output.js";
@@ -11,7 +10,7 @@ async function transfer(
   context: Context,
   argv: ClusterOptions & { readonly to: string | undefined },
 ): Promise<ExitCode> {
-  const to = argv.to === undefined ? undefined : unescapeText(argv.to);
+  const { to } = argv;
   const leader = await withClient(context, argv, (client, timeoutMs) =>
     client.members.transferLeadership({ timeoutMs, ...(to === undefined ? {} : { to }) }),
   );

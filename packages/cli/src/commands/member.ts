@@ -3,7 +3,6 @@ import type { Argv } from "yargs";
 import { isWildcard, normalAddress } from "@raftkv/launcher";
 import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
 import { EXIT, usageError } from "@raftkv/base/command";
-import { unescapeText } from "../input/arguments.js";
 import { clientFile } from "../connect/client-folder.js";
 import { withClient } from "../connect/cluster-request.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
@@ -66,13 +65,13 @@ async function change(
 
 function peerAddress(typed: string): string {
   // Members cannot dial an IPv6 address with a zone.
-  const address = typed.includes("%") ? null : normalAddress(unescapeText(typed));
+  const address = typed.includes("%") ? null : normalAddress(typed);
   if (address !== null && !isWildcard(address)) return address;
   const allowed =
     address === null
       ? "HOST:PORT with a port from 1 to 65535, as in 10.0.0.4:7501"
       : "an address that others can connect to";
-  throw usageError(`--peer is "${unescapeText(typed)}", but must be ${allowed}`);
+  throw usageError(`--peer is "${typed}", but must be ${allowed}`);
 }
 
 interface AddArguments extends MemberArguments {
@@ -82,8 +81,7 @@ interface AddArguments extends MemberArguments {
 }
 
 async function add(context: Context, argv: AddArguments): Promise<ExitCode> {
-  const { learner, witness } = argv;
-  const name = unescapeText(argv.name);
+  const { learner, name, witness } = argv;
   const address = peerAddress(argv.peer);
   const tls = findTls(argv, context);
   const hasClientFolder = clientFile(context, "endpoints") !== null;
@@ -114,8 +112,7 @@ async function add(context: Context, argv: AddArguments): Promise<ExitCode> {
 }
 
 function promote(context: Context, argv: MemberArguments & { readonly force: boolean }): Promise<ExitCode> {
-  const name = unescapeText(argv.name);
-  const { force: forced } = argv;
+  const { force: forced, name } = argv;
   return change(
     context,
     argv,
@@ -128,7 +125,7 @@ async function update(
   context: Context,
   argv: MemberArguments & { readonly peer: string },
 ): Promise<ExitCode> {
-  const name = unescapeText(argv.name);
+  const { name } = argv;
   const address = peerAddress(argv.peer);
   return change(
     context,
@@ -139,8 +136,7 @@ async function update(
 }
 
 function remove(context: Context, argv: MemberArguments & { readonly force: boolean }): Promise<ExitCode> {
-  const name = unescapeText(argv.name);
-  const { force: forced } = argv;
+  const { force: forced, name } = argv;
   return change(
     context,
     argv,
@@ -150,7 +146,7 @@ function remove(context: Context, argv: MemberArguments & { readonly force: bool
 }
 
 function replace(context: Context, argv: MemberArguments): Promise<ExitCode> {
-  const name = unescapeText(argv.name);
+  const { name } = argv;
   const nextStep = (members: readonly MemberInfo[]): string => {
     const { peer: address = "", serverId = null } = members.find((member) => member.name === name) ?? {};
     return serverId === null

@@ -14,7 +14,6 @@ import type { Argv, Options } from "yargs";
 import { EMBEDDED_VARIABLE, usesTerminal } from "@raftkv/launcher";
 import type { Action, Chosen, Context, ExitCode } from "@raftkv/base/command";
 import { CliError, EXIT } from "@raftkv/base/command";
-import { unescapeText } from "../input/arguments.js";
 import { withNodeErrors } from "../base/node-errors.js";
 import { say, sayTable } from "../output/output.js";
 import { flagOption, textOption } from "../input/shared-options.js";
@@ -90,8 +89,7 @@ export function rawOptions(argv: Readonly<Record<string, unknown>>): RawNodeOpti
   const raw: Record<string, string | boolean> = {};
   for (const name of Object.keys(nodeOptions())) {
     const value = argv[name];
-    if (typeof value === "boolean") raw[name] = value;
-    else if (typeof value === "string") raw[name] = unescapeText(value);
+    if (typeof value === "boolean" || typeof value === "string") raw[name] = value;
   }
   return raw;
 }

@@ -6,7 +6,6 @@ import type { Argv } from "yargs";
 import type { Chosen, Context, ExitCode, Heading } from "@raftkv/base/command";
 import { CliError, EXIT, usageError } from "@raftkv/base/command";
 import { withNodeErrors } from "../base/node-errors.js";
-import { unescapeText } from "../input/arguments.js";
 import { asCliError } from "../input/backup-source.js";
 import { directoryArgument } from "../input/directory-argument.js";
 import { shownMoment } from "../input/moment.js";
@@ -155,7 +154,7 @@ async function recover(job: Job): Promise<void> {
 
 async function rejoin(job: Job, typedId: string): Promise<void> {
   const { argv, context, node, options } = job;
-  const id = unescapeText(typedId).trim().toLowerCase();
+  const id = typedId.trim().toLowerCase();
   if (!/^[\da-f]{32}$/.test(id))
     throw usageError(
       `--rejoin is "${id}", but must be the cluster id that \`raftkv recover --yes\` has printed`,

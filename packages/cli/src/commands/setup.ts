@@ -21,7 +21,6 @@ import { findEndpoints } from "../connect/endpoints.js";
 import { readNodeRows } from "../connect/node-table.js";
 import { findTls } from "../connect/tls-options.js";
 import { clusterOptions, flagOption, jsonOption, textOption } from "../input/shared-options.js";
-import { unescapeText } from "../input/arguments.js";
 import { findKeyFile } from "../input/backup-key.js";
 import { holdsBackup } from "../input/backup-source.js";
 import { fileArgument } from "../input/directory-argument.js";
@@ -313,7 +312,7 @@ async function report(
 
 /** Asks the cluster for its members as root, with the directory's own client folder. */
 async function refresh(context: Context, argv: ClusterOptions & { readonly dir: string }): Promise<ExitCode> {
-  const directory = fileArgument(context, "--dir", unescapeText(argv.dir));
+  const directory = fileArgument(context, "--dir", argv.dir);
   await readMembers(directory);
   const asRoot = { ...context, env: { ...context.env, [CLIENT_DIR]: join(directory, "clients", "root") } };
   const members = await withClient(asRoot, argv, (client, timeoutMs) => client.members.list({ timeoutMs }));
@@ -343,8 +342,7 @@ const dirOption = { ...textOption("the directory for the CA and the folders"), d
 /** @param commandWords how many words of `argv._` name the command: 1 for `setup`, and 2 for a subcommand. */
 async function parseRequest(context: Context, argv: Arguments, commandWords: number): Promise<SetupRequest> {
   const { backupKeyFile, restoreFrom: location } = argv;
-  const urlOf = (text: string): string =>
-    locationOf({ setting: "the backup's location", text: unescapeText(text) }, context);
+  const urlOf = (text: string): string => locationOf({ setting: "the backup's location", text }, context);
   const backupTo = argv.backupTo === undefined ? null : urlOf(argv.backupTo);
   if (argv.embed === true && backupTo !== null)
     throw usageError("--embed takes no --backup-to: give embedNode the settings backupTo and backupKeyFile");
@@ -353,14 +351,14 @@ async function parseRequest(context: Context, argv: Arguments, commandWords: num
     throw usageError(
       "give --backup-to as well: the old location for a cluster that is lost, and a new one for a copy",
     );
-  const directory = fileArgument(context, "--dir", unescapeText(argv.dir));
+  const directory = fileArgument(context, "--dir", argv.dir);
   const relativePath = relative(context.cwd, directory);
   return {
     directory,
     lifetimeMs: parseLongDuration("--valid-for", argv.validFor),
-    text: unescapeText(argv._.slice(commandWords).join(" ")),
-    extraHosts: wordsOf(unescapeText(argv.extraHosts ?? "")).map(parseHost),
-    priorities: argv.leaderPriority === undefined ? null : unescapeText(argv.leaderPriority),
+    text: argv._.slice(commandWords).join(" "),
+    extraHosts: wordsOf(argv.extraHosts ?? "").map(parseHost),
+    priorities: argv.leaderPriority ?? null,
     backupTo,
     keyFile: needsKey ? findKeyFile(context, argv) : null,
     restore:

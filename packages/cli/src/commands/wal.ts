@@ -5,7 +5,6 @@ import type { InspectedRecord, Inspection } from "@raftkv/node";
 import type { Argv } from "yargs";
 import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
 import { CliError, EXIT, usageError } from "@raftkv/base/command";
-import { unescapeText } from "../input/arguments.js";
 import { directoryArgument } from "../input/directory-argument.js";
 import { ProgressBar } from "../output/progress-bar.js";
 import { say, sayChunk, sayJson } from "../output/output.js";
@@ -44,7 +43,7 @@ function logDirectory(context: Context, dir: string): string {
     if (names.some((name) => SEGMENT_FILE.test(name))) return candidate;
   }
   throw usageError(
-    `${unescapeText(dir)} holds no log: give a node's data directory, or its wal, with files like 0000000000000001.wal`,
+    `${dir} holds no log: give a node's data directory, or its wal, with files like 0000000000000001.wal`,
     "NO_LOG",
   );
 }
@@ -137,8 +136,7 @@ async function dump(context: Context, dir: string, from: number, json: boolean):
   return EXIT.done;
 }
 
-function position(escaped: string): number {
-  const text = unescapeText(escaped);
+function position(text: string): number {
   const value = Number(text);
   if (/^\d+$/.test(text) && Number.isSafeInteger(value) && value >= 1) return value;
   throw usageError(`--from is "${text}", but must be a position: a whole number of at least 1`);

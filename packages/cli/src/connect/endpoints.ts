@@ -5,7 +5,6 @@ import { parseEndpointList } from "@raftkv/client/endpoints";
 import { shellWord } from "@raftkv/node/visible-text";
 import { clusterIdIn, findCluster, readCluster, requireCluster, runningNodes } from "@raftkv/launcher";
 import { usageError } from "@raftkv/base/command";
-import { unescapeText } from "../input/arguments.js";
 import { CLIENT_DIR, clientFile, readEndpoints } from "./client-folder.js";
 
 const VARIABLES = ["RAFTKV_ENDPOINTS", CLIENT_DIR];
@@ -58,7 +57,7 @@ export function namedCluster(
   { clusterId }: ClusterIdArgument,
   env: Readonly<Record<string, string | undefined>>,
 ): string | null {
-  const text = clusterId === undefined ? env["RAFTKV_CLUSTER_ID"] : unescapeText(clusterId);
+  const text = clusterId ?? env["RAFTKV_CLUSTER_ID"];
   const id = text?.trim().replace(/^(["'])(.*)\1$/, "$2");
   if (id !== "") return id?.toLowerCase() ?? null;
   const setting = clusterId === undefined ? "RAFTKV_CLUSTER_ID" : "--cluster-id";
@@ -92,7 +91,7 @@ export function findEndpoints(
   env: Readonly<Record<string, string | undefined>>,
   folder: string,
 ): readonly Endpoint[] {
-  if (option !== undefined) return parseEndpoints("--endpoints", unescapeText(option));
+  if (option !== undefined) return parseEndpoints("--endpoints", option);
   // A script's unset variable must not send the command to another cluster.
   const empty = VARIABLES.find((name) => env[name]?.trim() === "");
   if (empty !== undefined) throw usageError(`${empty} is empty: give it a value, or unset it`);

@@ -4,7 +4,6 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Context } from "@raftkv/base/command";
 import { formatDuration, usageError } from "@raftkv/base/command";
 import type { Login } from "@raftkv/launcher";
-import { unescapeText } from "../input/arguments.js";
 import { isStandardInput } from "../input/standard-input.js";
 import { fileArgument } from "../input/directory-argument.js";
 import { askPassword, readPassword } from "../input/password.js";
@@ -125,7 +124,7 @@ function flagOrVariable(
   { env }: Context,
 ): { readonly setting: string; readonly text: string } | null {
   if (typed === "") throw usageError(`${option} is empty`);
-  if (typed !== undefined) return { setting: option, text: unescapeText(typed) };
+  if (typed !== undefined) return { setting: option, text: typed };
   const text = env[variable]?.trim() ?? "";
   return text === "" ? null : { setting: variable, text };
 }

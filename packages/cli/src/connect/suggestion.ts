@@ -1,6 +1,5 @@
 import { shellWord, visible } from "@raftkv/node/visible-text";
 import type { Context } from "@raftkv/base/command";
-import { unescapeText } from "../input/arguments.js";
 import { INVISIBLE_START } from "../input/text.js";
 import type { ClusterOptions } from "./cluster-request.js";
 import { findEndpoints } from "./endpoints.js";
@@ -39,7 +38,7 @@ export function suggested(
     "password-file": passwordFile,
   };
   const flags = Object.entries(given).flatMap(([name, value]) =>
-    value === undefined ? [] : [`--${name}`, unescapeText(value)],
+    value === undefined ? [] : [`--${name}`, value],
   );
   const dashes = operands.some((operand) => operand.startsWith("-") || INVISIBLE_START.test(operand))
     ? ["--"]

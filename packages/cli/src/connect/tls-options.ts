@@ -4,7 +4,6 @@ import { PemError, wholeCertificates } from "@raftkv/node/files";
 import type { Tls } from "@raftkv/launcher";
 import type { Context } from "@raftkv/base/command";
 import { usageError } from "@raftkv/base/command";
-import { unescapeText } from "../input/arguments.js";
 import { fileArgument } from "../input/directory-argument.js";
 import { CLIENT_DIR, clientFile } from "./client-folder.js";
 
@@ -24,8 +23,7 @@ type World = Pick<Context, "cwd" | "env">;
  * @throws {CliError} USAGE if the options conflict or a file cannot be read.
  */
 export function findTls(argv: TlsArguments, world: World): Tls | null {
-  const endpoints =
-    argv.endpoints === undefined ? (world.env["RAFTKV_ENDPOINTS"] ?? "") : unescapeText(argv.endpoints);
+  const endpoints = argv.endpoints ?? world.env["RAFTKV_ENDPOINTS"] ?? "";
   const { saysTls, saysPlain } = parseEndpointList(endpoints);
   if (saysPlain) {
     if (saysTls) throw usageError(`the endpoints ${endpoints} must not mix http:// and https://`);
@@ -59,7 +57,7 @@ function pemOf(
   role: "ca" | "cert" | "key",
   { cwd, env }: World,
 ): Buffer | null {
-  const explicitPath = flagValue === undefined ? (env[variable]?.trim() ?? "") : unescapeText(flagValue);
+  const explicitPath = flagValue ?? env[variable]?.trim() ?? "";
   const isExplicit = flagValue !== undefined || explicitPath !== "";
   const path = isExplicit ? explicitPath : clientFile({ cwd, env }, role);
   if (path === null) return null;

@@ -69,7 +69,10 @@ export function hideWord(word: string): string {
   return isHazard ? escapeByte(word.charCodeAt(0)) + word.slice(1) : word;
 }
 
-/** Reverses `hideWord` in a value that yargs has parsed. The bytes of invalid UTF-8 stay escaped. */
+/**
+ * Reverses `hideWord` in a value that yargs has parsed. The bytes of invalid UTF-8 stay escaped for `bytesOf`. Where
+ * such an argument is used as text, Node.js writes the replacement character for each.
+ */
 export function revealed(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(revealed);
   return typeof value === "string" ? value.replace(/^[\udc00-\udc7f]/, unescapeText) : value;

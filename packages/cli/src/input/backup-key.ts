@@ -3,7 +3,6 @@ import { join } from "node:path";
 import { keyFileOf, openConfigFile } from "@raftkv/node/internal/light";
 import type { Context } from "@raftkv/base/command";
 import { usageError } from "@raftkv/base/command";
-import { unescapeText } from "./arguments.js";
 import { fileArgument } from "./directory-argument.js";
 
 export const KEY_VARIABLE = "RAFTKV_BACKUP_KEY_FILE";
@@ -14,9 +13,7 @@ export interface KeyFileArguments {
 }
 
 export function keyFileInSettings(context: Context, config: string): string | null {
-  const given = openConfigFile(fileArgument(context, "--config", unescapeText(config)), undefined)?.given(
-    "backupKeyFile",
-  );
+  const given = openConfigFile(fileArgument(context, "--config", config), undefined)?.given("backupKeyFile");
   return given ? keyFileOf(given, context) : null;
 }
 
@@ -25,7 +22,7 @@ export function keyFileInSettings(context: Context, config: string): string | nu
  */
 export function findKeyFile(context: Context, { backupKeyFile, config }: KeyFileArguments): string {
   if (backupKeyFile !== undefined)
-    return keyFileOf({ setting: "--backup-key-file", text: unescapeText(backupKeyFile) }, context);
+    return keyFileOf({ setting: "--backup-key-file", text: backupKeyFile }, context);
   const { [KEY_VARIABLE]: text = "", RAFTKV_CLIENT_DIR: client = "" } = context.env;
   if (text.trim() !== "") return keyFileOf({ setting: KEY_VARIABLE, text }, context);
   const inSettings = config === undefined ? null : keyFileInSettings(context, config);

@@ -14,7 +14,6 @@ import { removingAfterwards } from "@raftkv/launcher";
 import { CliError, EXIT, usageError } from "@raftkv/base/command";
 import { withNodeErrors } from "../base/node-errors.js";
 import { bytesProgress } from "../output/progress-lines.js";
-import { unescapeText } from "./arguments.js";
 import { KEY_VARIABLE, findKeyFile } from "./backup-key.js";
 import type { KeyFileArguments } from "./backup-key.js";
 import { exactMoment, shownMoment } from "./moment.js";
@@ -69,7 +68,7 @@ export function backupOptions<T>(parser: Argv<T>) {
  */
 export async function withCatalog<T>(
   context: Context,
-  escaped: string,
+  typed: string,
   body: (
     catalog: Pick<OpenBackup, "node" | "url" | "clusters"> & { readonly cluster: string | null },
   ) => Promise<T>,
@@ -81,7 +80,7 @@ export async function withCatalog<T>(
     return node.catalogOf(location, depth).finally(() => location.close());
   };
   try {
-    const url = locationOf({ setting: "LOCATION", text: unescapeText(escaped) }, context);
+    const url = locationOf({ setting: "LOCATION", text: typed }, context);
     const clusters = await list(url);
     const folder = clusters.length === 0 ? asClusterFolder(url) : null;
     if (folder === null) return await body({ node, url, clusters, cluster: null });
@@ -112,8 +111,7 @@ export function withBackup<T>(
   body: (opened: OpenBackup) => Promise<T>,
 ): Promise<T> {
   return withCatalog(context, argv.location, async ({ cluster, clusters, node, url }) => {
-    const requestedCluster =
-      argv.cluster === undefined ? cluster : unescapeText(argv.cluster).trim().toLowerCase();
+    const requestedCluster = argv.cluster === undefined ? cluster : argv.cluster.trim().toLowerCase();
     const backup = node.choose(url, clusters, { cluster: requestedCluster, point });
     const destination = new node.Destination(url, findKeyFile(context, argv), context.env);
     const onWarning = (text: string): void => void context.err.write(`warning: ${visible(text)}\n`);
@@ -167,8 +165,8 @@ export function withScratch<T>(body: (path: string) => Promise<T>): Promise<T> {
 }
 
 /** Whether an argument that may also be a snapshot file names a backup's location. */
-export function isLocation({ cwd }: Context, escaped: string): boolean {
-  const text = unescapeText(escaped).trim();
+export function isLocation({ cwd }: Context, typed: string): boolean {
+  const text = typed.trim();
   if (/^["']?(?:s3|https?):\/\//i.test(text)) return true;
   // An empty directory is probably a location whose disk is not mounted.
   return holdsBackup(resolve(cwd, text.replace(/^file:\/\//i, "")), { orNothing: text !== "" });
@@ -277,7 +275,7 @@ export async function withStoreOf<T>(
   point: Point,
   body: (replay: NodePackage.Replay) => Promise<T>,
 ): Promise<T> {
-  const dataDir = resolve(context.cwd, unescapeText(argv.location));
+  const dataDir = resolve(context.cwd, argv.location);
   if (point === null && existsSync(join(dataDir, "node.json"))) {
     const { withNodeState } = await import("@raftkv/node/internal");
     context.err.write(

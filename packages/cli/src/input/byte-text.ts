@@ -1,6 +1,6 @@
 import { NOT_TEXT, decodeText } from "@raftkv/base";
 import { usageError } from "@raftkv/base/command";
-import { bytesOf, unescapeText } from "./arguments.js";
+import { bytesOf } from "./arguments.js";
 import { describeLoneSurrogate, hasLoneSurrogate } from "./text.js";
 import { textOf } from "../output/output.js";
 
@@ -26,7 +26,7 @@ export function decodeBytes(what: string, text: string, encoding: Exclude<Encodi
 
 export function argumentBytes(what: string, escaped: string, encoding: Encoding): Buffer {
   if (encoding === "raw") return bytesOf(escaped);
-  return decodeBytes(what, unescapeText(escaped), encoding);
+  return decodeBytes(what, escaped, encoding);
 }
 
 /** Returns an argument as text. @throws {CliError} USAGE if it is not valid UTF-8. */

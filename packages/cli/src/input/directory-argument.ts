@@ -1,13 +1,12 @@
 import { ConfigurationError, demandMounted, directoryPath, filePath } from "@raftkv/node/files";
 import type { Context } from "@raftkv/base/command";
 import { usageError } from "@raftkv/base/command";
-import { unescapeText } from "./arguments.js";
 
 type World = Pick<Context, "cwd">;
 
 /** Resolves a directory argument. An empty one is rejected, so an unset `"$DIR"` never means the working directory. */
-export function directoryArgument(world: World, name: string, escaped: string): string {
-  const path = asUsage(() => directoryPath({ setting: name, text: unescapeText(escaped) }, world));
+export function directoryArgument(world: World, name: string, text: string): string {
+  const path = asUsage(() => directoryPath({ setting: name, text }, world));
   demandMounted(path);
   return path;
 }

@@ -1,10 +1,8 @@
 import { millisecondsOf } from "@raftkv/node/duration";
 import { DURATION_MS_MAX, usageError } from "@raftkv/base/command";
-import { unescapeText } from "./arguments.js";
 
 /** Parses a duration from 1 ms to 24 days, such as `500ms`, `5s`, `1.5m` or `1h30m`, into milliseconds. */
-export function parseDuration(option: string, escaped: string): number {
-  const text = unescapeText(escaped);
+export function parseDuration(option: string, text: string): number {
   const value = millisecondsOf(text);
   if (value >= 1 && value <= DURATION_MS_MAX) return value;
   throw usageError(
@@ -23,8 +21,7 @@ export function longDurationOf(text: string): number | null {
 
 export const LONG_DURATION = `a time from 1ms to ${LONG_DAYS_MAX}d, in ms, s, m, h or d, as in 30s, 1.5h, 7d`;
 
-export function parseLongDuration(option: string, escaped: string): number {
-  const text = unescapeText(escaped);
+export function parseLongDuration(option: string, text: string): number {
   const value = longDurationOf(text);
   if (value === null) throw usageError(`${option} is "${text}", but must be ${LONG_DURATION}`);
   return value;

@@ -1,6 +1,5 @@
 import { AHEAD_MS_MAX, agoMsOf, lastMsOf, momentOf } from "@raftkv/node/internal/moment";
 import { usageError } from "@raftkv/base/command";
-import { unescapeText } from "./arguments.js";
 
 export { meansYesterday } from "@raftkv/node/internal/moment";
 
@@ -9,8 +8,8 @@ export { meansYesterday } from "@raftkv/node/internal/moment";
  * both (local unless there is a zone), Unix seconds after `@`, or Unix milliseconds as printed by `--json`.
  * @throws {CliError} USAGE.
  */
-export function parseMoment(option: string, escaped: string, nowMs: number): number {
-  const text = unescapeText(escaped).trim();
+export function parseMoment(option: string, typed: string, nowMs: number): number {
+  const text = typed.trim();
   const moment = momentOf(text, nowMs);
   if (Number.isSafeInteger(moment)) return Math.max(0, moment);
   const allowed =
@@ -19,20 +18,20 @@ export function parseMoment(option: string, escaped: string, nowMs: number): num
 }
 
 /** Like `parseMoment`, but refuses a time over `AHEAD_MS_MAX` ahead, which usually has a mistaken date or zone. */
-export function parsePastMoment(option: string, escaped: string, nowMs = Date.now()): Date {
-  const moment = new Date(parseMoment(option, escaped, nowMs));
+export function parsePastMoment(option: string, typed: string, nowMs = Date.now()): Date {
+  const moment = new Date(parseMoment(option, typed, nowMs));
   if (moment.getTime() <= nowMs + AHEAD_MS_MAX) return moment;
   if (Number.isNaN(moment.getTime())) throw usageError(`${option} is far in the future`);
   throw usageError(`${option} means ${shownMoment(moment)}, but it is only ${shownMoment(new Date(nowMs))}`);
 }
 
 /** Like `parsePastMoment`, for an upper bound: `09:41:07` then includes that whole second, up to 09:41:07.999. */
-export function parseLastMoment(option: string, escaped: string): Date {
-  return new Date(parsePastMoment(option, escaped).getTime() + lastMsOf(escaped));
+export function parseLastMoment(option: string, typed: string): Date {
+  return new Date(parsePastMoment(option, typed).getTime() + lastMsOf(typed));
 }
 
-export function isTimeAgo(escaped: string): boolean {
-  return agoMsOf(unescapeText(escaped)) !== null;
+export function isTimeAgo(typed: string): boolean {
+  return agoMsOf(typed) !== null;
 }
 
 /** Formats a moment in local time with its zone, in a form that `parseMoment` accepts. */

@@ -2,7 +2,6 @@ import { open, readdir, stat } from "node:fs/promises";
 import { Readable, pipeline } from "node:stream";
 import type { Context } from "@raftkv/base/command";
 import { CliError, EXIT, usageError } from "@raftkv/base/command";
-import { unescapeText } from "./arguments.js";
 import { fileArgument } from "./directory-argument.js";
 import { HEAD_BYTES, describeDirectory, kindOf } from "./file-kinds.js";
 import type { FileKind } from "./file-kinds.js";
@@ -41,10 +40,9 @@ export class BrokenGzipError extends CliError {
  */
 export async function openInput(
   context: Context,
-  escaped: string,
+  file: string,
   standardInput: () => Readable = () => context.input,
 ): Promise<NamedInput> {
-  const file = unescapeText(escaped);
   const name = isStandardInput(file) ? "standard input" : file;
   const { path, source } = isStandardInput(file)
     ? { path: null, source: standardInput() }

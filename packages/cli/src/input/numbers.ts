@@ -1,9 +1,7 @@
 import { usageError } from "@raftkv/base/command";
-import { unescapeText } from "./arguments.js";
 
 /** Parses a decimal integer of at least `min`. @throws {CliError} USAGE. */
-export function wholeNumber(option: string, escaped: string, min = 0): number {
-  const text = unescapeText(escaped);
+export function wholeNumber(option: string, text: string, min = 0): number {
   const value = Number(text);
   if (/^\d+$/.test(text) && Number.isSafeInteger(value) && value >= min) return value;
   const allowed = min === 0 ? "a whole number" : `a whole number of at least ${min}`;

@@ -5,7 +5,6 @@ import { NOT_TEXT, decodeText } from "@raftkv/base";
 import { endBy } from "@raftkv/launcher";
 import type { Context } from "@raftkv/base/command";
 import { usageError } from "@raftkv/base/command";
-import { unescapeText } from "./arguments.js";
 import { fileArgument } from "./directory-argument.js";
 import { isStandardInput } from "./standard-input.js";
 
@@ -83,7 +82,7 @@ async function openTerminal({ err, input }: Context): Promise<Readable | null> {
 /** Reads a new password from `file`, or prompts for it twice. @throws {CliError} USAGE. */
 export async function newPassword(context: Context, user: string, file: string | undefined): Promise<string> {
   const option = "--new-password-file";
-  if (file !== undefined) return readPassword(context, option, unescapeText(file));
+  if (file !== undefined) return readPassword(context, option, file);
   const password = await askPassword(context, `new password of ${user}: `, option);
   // readline turns every invalid UTF-8 sequence into U+FFFD, so two different passwords could become the same string.
   if (password.includes("\uFFFD")) throw usageError("the terminal does not send UTF-8: nothing was changed");

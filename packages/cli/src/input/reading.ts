@@ -3,7 +3,7 @@
 import { shellWord, visible } from "@raftkv/node/visible-text";
 import type { Context } from "@raftkv/base/command";
 import { usageError } from "@raftkv/base/command";
-import { hideWord, unescapeText } from "./arguments.js";
+import { hideWord } from "./arguments.js";
 import { ignoredVariables } from "./ignored-variables.js";
 import { invisibleStart } from "./key-arguments.js";
 import type { Syntax } from "./syntax.js";
@@ -69,7 +69,7 @@ function findCommand(typed: readonly string[], syntax: Syntax, path: readonly nu
 function switchValue(flag: string, value = "true"): boolean {
   if (/^(["']?)true\1$/.test(value)) return true;
   if (value === "false") return false;
-  throw usageError(`${flag} is "${unescapeText(value)}", but takes no value, or true or false`);
+  throw usageError(`${flag} is "${value}", but takes no value, or true or false`);
 }
 
 function misplaced(option: string | undefined): Error {
@@ -177,7 +177,7 @@ function refuseInvisibleBound({ operands, warnings }: Words, syntax: Syntax, com
 
 /** A misplaced value may be a whole file, such as a private key, which does not belong in a message. */
 function shortened(word: string): string {
-  return unescapeText(word).replace(/^([^\n]{60}|[^\n]{0,60}(?=\n)).+/su, "$1…");
+  return word.replace(/^([^\n]{60}|[^\n]{0,60}(?=\n)).+/su, "$1…");
 }
 
 function dashAdvice(word: string, command: string): string {

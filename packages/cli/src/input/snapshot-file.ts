@@ -6,7 +6,6 @@ import { decodeText } from "@raftkv/base";
 import { removingAfterwards } from "@raftkv/launcher";
 import type { Context } from "@raftkv/base/command";
 import { CliError, EXIT, usageError } from "@raftkv/base/command";
-import { unescapeText } from "./arguments.js";
 import { BrokenGzipError, openInput } from "./named-input.js";
 import type { NamedInput } from "./named-input.js";
 import { isStandardInput } from "./standard-input.js";
@@ -19,14 +18,14 @@ import { isStandardInput } from "./standard-input.js";
  */
 export async function withSnapshotFile<T>(
   context: Context,
-  escaped: string,
+  file: string,
   body: (path: string, isCopy: boolean) => Promise<T>,
 ): Promise<T> {
-  if (isStandardInput(unescapeText(escaped)) && (context.input as { isTTY?: boolean }).isTTY === true)
+  if (isStandardInput(file) && (context.input as { isTTY?: boolean }).isTTY === true)
     throw usageError("standard input is a terminal: pipe a snapshot into the command, or name a file");
   let input: NamedInput | null = null;
   try {
-    input = await openInput(context, escaped);
+    input = await openInput(context, file);
     const { head, kind, name, plainPath } = input;
     if (kind !== null && kind.id !== "snapshot")
       throw new CliError("NOT_A_SNAPSHOT", EXIT.negative, `${name} is ${kind.says}`);

@@ -9,7 +9,6 @@ import { findEndpoints, namedCluster, parseEndpoints, wantedCluster } from "../c
 import { awaitNewPassword, findLogin, latestLogin } from "../connect/login.js";
 import { findTls, latestTls } from "../connect/tls-options.js";
 import type { Span } from "../export/chunks.js";
-import { unescapeText } from "../input/arguments.js";
 import { parseDuration } from "../input/duration.js";
 import { rangeOf } from "./all-keys.js";
 import { Link, RETRY_FOR_MS } from "./link.js";
@@ -72,10 +71,7 @@ export async function withSides(
 }
 
 async function etcdOf(context: Context, etcdArguments: EtcdArguments): Promise<SideOptions> {
-  const endpoints = parseEndpoints(
-    `--${etcdArguments.way}-etcd`,
-    unescapeText(etcdArguments.endpoints ?? ""),
-  );
+  const endpoints = parseEndpoints(`--${etcdArguments.way}-etcd`, etcdArguments.endpoints ?? "");
   const tls = await etcdTls(context, etcdArguments);
   const user = etcdUser(context, etcdArguments);
   return {
@@ -107,12 +103,11 @@ async function etcdTls({ cwd, env }: Context, etcdArguments: EtcdArguments): Pro
 function etcdUser({ env }: Context, { user, way }: EtcdArguments): User | null {
   if (user === undefined) return null;
   const variable = way === "from" ? "RAFTKV_FROM_PASSWORD" : "RAFTKV_TO_PASSWORD";
-  const name = unescapeText(user);
   const password = env[variable];
   // Unlike in etcdctl, NAME:PASSWORD is rejected, because other users on the machine can read a process's arguments.
-  if (name === "" || name.includes(":") || password === undefined)
+  if (user === "" || user.includes(":") || password === undefined)
     throw usageError(`--${way}-user takes only a name: put the password into ${variable}`);
-  return { name, password };
+  return { name: user, password };
 }
 
 async function clusterOf(context: Context, argv: ClusterOptions): Promise<SideOptions> {

@@ -15,8 +15,8 @@ export interface Surroundings {
 
 /** A start that makes an absolute path a relative one, or a control character, such as a line end from Windows. */
 const MISTAKE = /^(?:[\p{Quotation_Mark}`\s~$]|file:|\w+:\/\/)|\p{Cc}/u;
-/** A variable, a quote or a comment. A name that exists may have these. */
-const MISTAKE_IN_NEW_NAME = /\$[{(]?\w+[})]?|"| #/;
+/** A variable, a quote, a comment or a byte that is not UTF-8. A name that exists may have these. */
+const MISTAKE_IN_NEW_NAME = /\$[{(]?\w+[})]?|["\p{Cs}\uFFFD]| #/u;
 
 /** Returns the part of the path that does not exist yet. */
 function missingPart(path: string): string {

@@ -11,7 +11,6 @@ import type { ClusterOptions } from "../../connect/cluster-request.js";
 import { findEndpoints, namedCluster } from "../../connect/endpoints.js";
 import { findLogin } from "../../connect/login.js";
 import { findTls } from "../../connect/tls-options.js";
-import { unescapeText } from "../../input/arguments.js";
 import { longDurationOf, parseDuration } from "../../input/duration.js";
 import {
   askNodes,
@@ -36,7 +35,7 @@ interface HistoryOptions extends ClusterOptions {
 
 /** Shows or sets the limit. It asks the members in turn, again and again, until one answers or the time is up. */
 async function history(context: Context, argv: HistoryOptions): Promise<ExitCode> {
-  const query = argv.limit === undefined ? "" : `?keep=${keepOf(unescapeText(argv.limit))}`;
+  const query = argv.limit === undefined ? "" : `?keep=${keepOf(argv.limit)}`;
   const method = argv.limit === undefined ? "GET" : "POST";
   const timeoutMs = parseDuration("--timeout", argv.timeout);
   const endpoints = findEndpoints(argv.endpoints, context.env, context.cwd);

@@ -3,7 +3,6 @@ import type { LeaderLeasesStatus } from "@raftkv/client";
 import type { Argv } from "yargs";
 import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
 import { EXIT, usageError } from "@raftkv/base/command";
-import { unescapeText } from "../../input/arguments.js";
 import { withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
 import { marginOf } from "../../lock/margin.js";
@@ -16,7 +15,7 @@ interface LeasesOptions extends ClusterOptions {
 }
 
 async function leases(context: Context, argv: LeasesOptions): Promise<ExitCode> {
-  const wanted = argv.switch === undefined ? null : unescapeText(argv.switch);
+  const wanted = argv.switch ?? null;
   if (wanted !== null && wanted !== "on" && wanted !== "off")
     throw usageError(`admin leases: "${wanted}" is neither on nor off`);
   if (argv.margin !== undefined && wanted !== "on") throw usageError("--margin requires admin leases on");

@@ -3,7 +3,6 @@ import type { Argv } from "yargs";
 import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
 import { EXIT, usageError } from "@raftkv/base/command";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
-import { unescapeText } from "../../input/arguments.js";
 import { nonEmptyText, shownBytes } from "../../input/byte-text.js";
 import type { Encoding } from "../../input/byte-text.js";
 import { keyRangeOf, keyRangeOptions, keysOf } from "../../input/key-arguments.js";
@@ -76,7 +75,7 @@ async function allow(
   const keys = keysOf(argv);
   const access = ACCESSES.find((candidate) => candidate === argv.access.toLowerCase());
   if (access === undefined)
-    throw usageError(`ACCESS is "${unescapeText(argv.access)}", but must be one of ${ACCESSES.join(", ")}`);
+    throw usageError(`ACCESS is "${argv.access}", but must be one of ${ACCESSES.join(", ")}`);
   if (!argv.yes) refuseEmptyStart(keys, "allow");
   await withAuth(context, argv, (auth, options) => auth.allow(role, access, keys, options));
   if (argv.key.endsWith("*"))

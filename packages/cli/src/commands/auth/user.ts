@@ -6,7 +6,6 @@ import type { ClusterOptions } from "../../connect/cluster-request.js";
 import { dataInput, findLogin, withoutPassword } from "../../connect/login.js";
 import { markSetupFounded } from "../../setup/keep-current.js";
 import { isStandardInput } from "../../input/standard-input.js";
-import { unescapeText } from "../../input/arguments.js";
 import { nonEmptyText } from "../../input/byte-text.js";
 import { newPassword } from "../../input/password.js";
 import { sayJson, sayTable } from "../../output/output.js";
@@ -42,7 +41,7 @@ async function setPassword(context: Context, argv: PasswordArguments, isNew: boo
   if (noPassword && file !== undefined)
     throw usageError("--no-password and --new-password-file cannot be used together");
   // This call throws if the login's password comes from standard input too.
-  if (file !== undefined && isStandardInput(unescapeText(file))) dataInput(argv, context);
+  if (file !== undefined && isStandardInput(file)) dataInput(argv, context);
   // Prompt for the caller's own password before the new one, which is the order that people expect.
   await findLogin(argv, context);
   const password = noPassword ? null : await newPassword(context, user, file);

@@ -4,7 +4,6 @@ import type { Context, ExitCode } from "@raftkv/base/command";
 import { EXIT, counted } from "@raftkv/base/command";
 import { readPointOf } from "../../connect/read-point.js";
 import type { ReadPointArguments } from "../../connect/read-point.js";
-import { unescapeText } from "../../input/arguments.js";
 import { requireLatest, reachedText, withBackup } from "../../input/backup-source.js";
 import type { BackupArguments } from "../../input/backup-source.js";
 import { say, sayJson } from "../../output/output.js";
@@ -21,7 +20,7 @@ interface FetchArguments extends BackupArguments, ReadPointArguments {
 export async function fetch(context: Context, argv: FetchArguments): Promise<ExitCode> {
   // The point is a revision or a time. Null selects the latest moment.
   const point = readPointOf(argv) || null;
-  const file = unescapeText(argv.file);
+  const { file } = argv;
   const target = snapshotTarget(context, file, argv.force);
   const { bumpRevision, ...fetched } = await withBackup(
     context,

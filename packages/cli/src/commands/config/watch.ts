@@ -10,7 +10,6 @@ import { unlessSet, variablesOf } from "../../config/variables.js";
 import { formatOfName } from "../../formats/formats.js";
 import { upstreamsText } from "../../formats/upstreams.js";
 import { WRITTEN_FORMATS, fileText } from "../../formats/write.js";
-import { unescapeText } from "../../input/arguments.js";
 import { fileArgument } from "../../input/directory-argument.js";
 import { parseDuration } from "../../input/duration.js";
 import { textOption } from "../../input/shared-options.js";
@@ -35,7 +34,7 @@ function targetOf(context: Context, argv: WatchArguments) {
     if (argv.format !== undefined) throw usageError("--format requires --to FILE");
     return null;
   }
-  const path = fileArgument(context, "--to", unescapeText(argv.to));
+  const path = fileArgument(context, "--to", argv.to);
   const format = argv.format ?? WRITTEN_FORMATS.find((known) => known === formatOfName(path));
   if (format === undefined)
     throw usageError(`the format of ${path} is unknown: give --format ${FORMATS.join("|")}`);

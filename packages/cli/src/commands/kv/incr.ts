@@ -4,7 +4,6 @@ import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
 import { EXIT, usageError } from "@raftkv/base/command";
 import { withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
-import { unescapeText } from "../../input/arguments.js";
 import { argumentBytes } from "../../input/byte-text.js";
 import type { Encoding } from "../../input/byte-text.js";
 import { signedNumberOf } from "../../input/numbers.js";
@@ -21,7 +20,7 @@ interface IncrArguments extends ClusterOptions {
 
 async function incr(context: Context, argv: IncrArguments): Promise<ExitCode> {
   const key = argumentBytes("KEY", argv.key, argv.keyEncoding);
-  const typed = unescapeText(argv.by ?? "1");
+  const typed = argv.by ?? "1";
   const by = signedNumberOf(typed);
   if (by === null) throw usageError(`BY is "${typed}", but must be a whole number, as in 5 or -5`);
   const ttl = ttlOf(argv.ttl);

@@ -1,7 +1,6 @@
 import type { Context } from "@raftkv/base/command";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
 import { suggested } from "../../connect/suggestion.js";
-import { unescapeText } from "../../input/arguments.js";
 import type { KeyArguments } from "../../input/key-arguments.js";
 
 export interface Deletions {
@@ -39,9 +38,9 @@ export function lineOnKeys(
   const flags = [
     ...(argv.prefix ? ["--prefix"] : []),
     ...(argv.fromKey ? ["--from-key"] : []),
-    ...(command === "revert" && ["", "/"].includes(unescapeText(argv.key)) ? ["--yes"] : []),
+    ...(command === "revert" && ["", "/"].includes(argv.key) ? ["--yes"] : []),
     ...(argv.keyEncoding === "raw" ? [] : ["--key-encoding", argv.keyEncoding]),
   ];
-  const operands = [argv.key, ...(argv.end === undefined ? [] : [argv.end])].map(unescapeText);
+  const operands = [argv.key, ...(argv.end === undefined ? [] : [argv.end])];
   return suggested(context, argv, ["kv", ...command.split(" "), ...flags, ...more], operands);
 }

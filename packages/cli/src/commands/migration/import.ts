@@ -6,7 +6,6 @@ import { withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
 import { spanOf } from "../../export/chunks.js";
 import { quoted } from "../../export/naming.js";
-import { unescapeText } from "../../input/arguments.js";
 import { fileArgument } from "../../input/directory-argument.js";
 import { say, sayJson } from "../../output/output.js";
 import { countKeys } from "../../migration/all-keys.js";
@@ -38,7 +37,7 @@ export async function importFromEtcd(context: Context, argv: Arguments): Promise
   const bumpRevision = bumpOf(argv);
   const span = spanOf({ prefix: prefix ?? Buffer.alloc(0) });
   const state = new ImportState(
-    argv.state === undefined ? null : fileArgument(context, "--state", unescapeText(argv.state)),
+    argv.state === undefined ? null : fileArgument(context, "--state", argv.state),
   );
   if (state.stopped.code !== "")
     throw new CliError(

@@ -1,7 +1,6 @@
 import type { SnapshotFileError, SnapshotInspection } from "@raftkv/node";
 import type { Context, ExitCode } from "@raftkv/base/command";
 import { CliError, EXIT } from "@raftkv/base/command";
-import { unescapeText } from "../../input/arguments.js";
 import { withSnapshotFile } from "../../input/snapshot-file.js";
 import { say, sayJson } from "../../output/output.js";
 import { bytesProgress } from "../../output/progress-lines.js";
@@ -27,7 +26,7 @@ export async function inspect(
     const progress = bytesProgress(context, "reading");
     try {
       const found = await inspectSnapshot(path, (bytes, total) => progress.at(bytes, total));
-      return { file: isCopy ? unescapeText(argv.file) : path, ...found };
+      return { file: isCopy ? argv.file : path, ...found };
     } catch (error) {
       throw asDamageError(error);
     } finally {

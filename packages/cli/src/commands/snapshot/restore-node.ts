@@ -6,7 +6,6 @@ import { changedSettings, openConfigFile, readBackupKeys } from "@raftkv/node/in
 import type { Context } from "@raftkv/base/command";
 import { usageError } from "@raftkv/base/command";
 import { addressOf } from "../../setup/machines.js";
-import { unescapeText } from "../../input/arguments.js";
 import { KEY_VARIABLE, findKeyFile, keyFileInSettings } from "../../input/backup-key.js";
 import type { BackupArguments } from "../../input/backup-source.js";
 import { fileArgument } from "../../input/directory-argument.js";
@@ -25,16 +24,13 @@ export interface NodeRestore {
 
 /** The flags override the settings, as they do for `node start`. */
 async function readSettings(context: Context, config: string, overrides: Overrides) {
-  const path = fileArgument(context, "--config", unescapeText(config));
-  const flagEntries = Object.entries(overrides).map(
-    ([key, text]) => [key, text && unescapeText(text)] as const,
-  );
+  const path = fileArgument(context, "--config", config);
   const options = await withNodeErrors(async () => {
     // `KEY_VARIABLE` names the key for reading the backup. It must not override the key in the node's settings, with
     // which the node will write new backups.
     const hasKeyInSettings = existsSync(keyFileInSettings(context, config) ?? "");
     const env = hasKeyInSettings ? { ...context.env, [KEY_VARIABLE]: undefined } : context.env;
-    return parseNodeOptions({ config: path, ...Object.fromEntries(flagEntries) }, env);
+    return parseNodeOptions({ config: path, ...overrides }, env);
   });
   return { path, options };
 }

@@ -21,7 +21,6 @@ import {
 import type { ClusterState, ClusterWish } from "@raftkv/launcher";
 import type { Context, ExitCode } from "@raftkv/base/command";
 import { EXIT, counted, usageError } from "@raftkv/base/command";
-import { unescapeText } from "../../input/arguments.js";
 import { directoryArgument } from "../../input/directory-argument.js";
 import { wholeNumber } from "../../input/numbers.js";
 import { say, sayJson } from "../../output/output.js";
@@ -73,7 +72,7 @@ export async function restoreBackup(
   context: Context,
   argv: Omit<RestoreArguments, "file"> & { readonly location: string },
 ): Promise<ExitCode> {
-  const stats = statSync(resolve(context.cwd, unescapeText(argv.location)), { throwIfNoEntry: false });
+  const stats = statSync(resolve(context.cwd, argv.location), { throwIfNoEntry: false });
   const isFile = stats !== undefined && !stats.isDirectory();
   // An argument that is neither a file nor a backup is opened as a location, for its more helpful error.
   if (!isFile && argv.location !== "-" && !isLocation(context, argv.location))
@@ -95,9 +94,7 @@ function refuseLocalOptions({ clientPort, dir, nodes, peerPort }: RestoreArgumen
  * cluster and those from which it was restored (B15).
  */
 function approve(context: Context, argv: RestoreArguments, source: string, lineage: readonly string[]): void {
-  const idPrefix = unescapeText(argv.cluster ?? "")
-    .trim()
-    .toLowerCase();
+  const idPrefix = (argv.cluster ?? "").trim().toLowerCase();
   const sourceText = `the backup is of cluster ${source}`;
   if (!source.startsWith(idPrefix))
     throw usageError(`${sourceText}, and not of ${idPrefix}`, "BACKUP_MISSING");
@@ -147,21 +144,20 @@ async function restoreMember(context: Context, argv: RestoreArguments): Promise<
     );
   refuseLocalOptions(argv, "--name");
   const { MEMBERS_ALLOWED, parseMembers } = await import("@raftkv/node");
-  const members = parseMembers(unescapeText(initialCluster));
+  const members = parseMembers(initialCluster);
   if (members === null)
     throw usageError(`--initial-cluster is "${initialCluster}", but must be ${MEMBERS_ALLOWED}`);
   const path = directoryArgument(context, "--data-dir", dataDir);
-  const memberName = unescapeText(name);
   if (isLocation(context, argv.file)) await (await import("@raftkv/node/internal")).requireEmptyDataDir(path);
-  const targets = [{ name: memberName, dataDir: path }];
+  const targets = [{ name, dataDir: path }];
   const [peer = ""] = members
-    .filter((member) => member.name === memberName)
+    .filter((member) => member.name === name)
     .map(({ host, port }) => addressOf(host, port));
   const restored = await withRestoreOptions(context, { ...argv, own: { clusterId: null, peer } }, (options) =>
     runRestore({ ...options, members, targets }),
   );
   report(context, argv, restored, path, [
-    `restored ${memberName} in ${path}`,
+    `restored ${name} in ${path}`,
     `Do the same for each member (${members.map((member) => member.name).join(", ")}), with ${sameOptions(argv)}. ` +
       "Put --join in place of any --cluster-id; then start them all.",
   ]);
@@ -196,7 +192,7 @@ async function restoreCluster(context: Context, argv: RestoreArguments): Promise
       throw error;
     }
   });
-  const dir = argv.dir === undefined ? "" : ` --dir ${shellWord(unescapeText(argv.dir))}`;
+  const dir = argv.dir === undefined ? "" : ` --dir ${shellWord(argv.dir)}`;
   report(context, argv, restored, directory, [
     `restored ${counted(wish.nodes ?? 3, "node")} in ${directory}`,
     "These are the nodes of a local cluster. To restore a deployed node instead, give --config with its settings.\n" +

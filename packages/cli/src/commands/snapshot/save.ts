@@ -4,7 +4,6 @@ import { denialOf, probeReason, requestAlong, whyNoAnswer, whyNoTls } from "@raf
 import type { Login, Route, Tls } from "@raftkv/launcher";
 import type { Context, ExitCode } from "@raftkv/base/command";
 import { CliError, EXIT, counted } from "@raftkv/base/command";
-import { unescapeText } from "../../input/arguments.js";
 import { parseDuration } from "../../input/duration.js";
 import { findEndpoints, namedCluster, stoppedHint, wantedCluster } from "../../connect/endpoints.js";
 import type { ClusterIdArgument } from "../../connect/endpoints.js";
@@ -31,7 +30,7 @@ const ERROR_BYTES_MAX = 64 * 1024;
 
 /** Downloads a snapshot to a file, a pipe or standard output, and verifies it on the way. */
 export async function save(context: Context, argv: SaveArguments): Promise<ExitCode> {
-  const target = snapshotTarget(context, unescapeText(argv.file), argv.force);
+  const target = snapshotTarget(context, argv.file, argv.force);
   const timeoutMs = parseDuration("--timeout", argv.timeout);
   // The target is opened first, so that the reader of a named pipe does not wait for ever if no node answers.
   const received = await target.fill(async (write) => {

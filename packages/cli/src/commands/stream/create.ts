@@ -7,7 +7,6 @@ import { withClient } from "../../connect/cluster-request.js";
 import { findEndpoints } from "../../connect/endpoints.js";
 import { findLogin } from "../../connect/login.js";
 import { findTls } from "../../connect/tls-options.js";
-import { unescapeText } from "../../input/arguments.js";
 import { nonEmptyText } from "../../input/byte-text.js";
 import { parseDuration, parseLongDuration } from "../../input/duration.js";
 import { wholeNumber } from "../../input/numbers.js";
@@ -38,7 +37,7 @@ function settingsOf(argv: CreateArguments): StreamCreateOptions {
   const { deleteEmpty, keep, keepBytes, keepRecords, requireFence } = argv;
   return {
     ...(keep === undefined ? {} : { keepMs: durationOrNone("--keep", keep) }),
-    ...(keepBytes === undefined ? {} : { keepBytes: unescapeText(keepBytes) }),
+    ...(keepBytes === undefined ? {} : { keepBytes }),
     ...(keepRecords === undefined ? {} : { keepRecords: wholeNumber("--keep-records", keepRecords) }),
     ...(deleteEmpty === undefined ? {} : { deleteEmptyMs: durationOrNone("--delete-empty", deleteEmpty) }),
     ...(requireFence === undefined ? {} : { requireFence }),
