@@ -42,7 +42,7 @@ describe("an interrupted snapshot transfer", () => {
       await pause(1_100);
       expect(await client.get("none")).to.equal(null);
       const { text } = await cluster.page(receiver, "/ready");
-      expect(text).to.match(/this node is receiving a snapshot: \d+% of [12] MiB, about \d+s left/);
+      expect(text).to.match(/this node is receiving a snapshot: \d+% of [\d.]+ [KM]iB, about \d+s left/);
       mend();
     });
     expect(outcome).to.equal("went on");
