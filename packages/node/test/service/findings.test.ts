@@ -30,7 +30,7 @@ describe("findingsOf", () => {
   });
 
   for (const [changes, line] of [
-    [{ diskLow: "bytes" }, /^n2 is short of disk space: .*64 MiB.*raftkv admin compact/],
+    [{ diskLow: "bytes" }, /^n2 is short of disk space: .*64\.0 MiB.*raftkv admin compact/],
     [{ diskLow: "inodes", diskFull: true }, /^alarm of n2: its disk is full: few inodes.*other programs/],
     [{ certificateEnd: { atMs: DAY_MS, issuer: null } }, /within a week.*1970-01-02.*raftkv setup renew/],
     [{ certificateFailing: "it has expired" }, /fails a handshake: it has expired.*Correct/],
