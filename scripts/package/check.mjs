@@ -68,9 +68,9 @@ const WAYS = {
     },
   },
   released: {
-    title: "the tarballs of @raftkv/* by npm; the examples of 0.1.0 and their test",
+    title: "the tarball by npm; the examples of 0.12.0 and their test",
     async check(shell, { tarballs }) {
-      await installStep(["npm", "install", ...tarballs.slice(1)], shell);
+      await installStep(["npm", "install", tarballs[0]], shell);
       await tryReleasedPrograms(shell);
     },
   },

@@ -1,13 +1,11 @@
-// Compiles TypeScript projects: the current examples against `raftkv`, and those of 0.1.0 against `@raftkv/*`.
-import { cpSync, readdirSync, writeFileSync } from "node:fs";
+// Compiles TypeScript projects: the current examples, and those of the last release, against `raftkv`.
+import { cpSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { TSC } from "../build.mjs";
 import { manifestOf } from "../install.mjs";
-import { packagesIn } from "./parts.mjs";
 import { installStep, step } from "./steps.mjs";
-import { withCluster } from "./trial.mjs";
 
-const RELEASED_COMMIT = "dab73c152fac481edba1999229fc9a18a09eacb3";
+const RELEASED_COMMIT = "927fa45b8ea0a4d2dad0ef205c24861ab04b3af6";
 
 const STRICT = {
   target: "es2023",
@@ -54,10 +52,10 @@ async function compileAndTest(shell, names, client) {
 }
 
 /** The project must have `raftkv` installed. */
-export function tryTypes(shell) {
+export function tryTypes(shell, examples = "examples") {
   // The order service needs Express and other libraries, which the project does not have.
   const filter = (path) => !/(order-service|tracing)\.ts$/.test(path);
-  cpSync(join("examples", "src"), join(shell.cwd, "src"), { recursive: true, filter });
+  cpSync(join(examples, "src"), join(shell.cwd, "src"), { recursive: true, filter });
   return compileAndTest(
     shell,
     ["raftkv", "raftkv/adapters", "raftkv/embed", "raftkv/http", "raftkv/node", "raftkv/testing"],
@@ -65,16 +63,10 @@ export function tryTypes(shell) {
   );
 }
 
-/** Runs the examples of 0.1.0 and their test from git's history. The project must have `@raftkv/*` installed. */
+/** Does the same with the examples of 0.12.0, from git's history. */
 export async function tryReleasedPrograms(shell) {
   const archive = join(shell.cwd, "released.tar");
-  await step(["git", "archive", `--output=${archive}`, `${RELEASED_COMMIT}:examples`, "src"]);
+  await step(["git", "archive", `--output=${archive}`, RELEASED_COMMIT, "examples/src"]);
   await step(["tar", "-xf", archive], shell);
-  const programs = readdirSync(join(shell.cwd, "src")).filter((name) => !name.endsWith(".test.ts"));
-  const names = packagesIn(".").map(({ manifest }) => manifest.name);
-  await compileAndTest(shell, names, "@raftkv/client");
-  await withCluster(shell, ["node", "node_modules/@raftkv/cli/bin/raftkv.cjs"], async (endpoints) => {
-    for (const name of programs)
-      await step(["node", join("dist", name.replace(/\.ts$/, ".js")), endpoints.join()], shell);
-  });
+  await tryTypes(shell, join(shell.cwd, "examples"));
 }

@@ -8,15 +8,7 @@ export { inexactNumbersIn } from "./model/inexact-numbers.js";
 export { toByteCount } from "./model/stream-options.js";
 export { JOB_DEFAULTS, jobWrites } from "./queue/adding.js";
 export { Claims } from "./queue/claims.js";
-export {
-  hasData,
-  pageOf,
-  pauseIgnored,
-  promotionStep,
-  removal,
-  retryOf,
-  unlessChanged,
-} from "./queue/changes.js";
+export { hasData, pageOf, promotionStep, removal, retryOf, unlessChanged } from "./queue/changes.js";
 export type { QueueReader } from "./queue/context.js";
 export { countedRanges, readStatus } from "./queue/inspect.js";
 export { PRIORITIES } from "./queue/extras.js";

@@ -58,17 +58,8 @@ function diagnosisOf(all: readonly MemberVitals[], writesPerSecond = 0) {
 }
 
 describe("the diagnosis of a cluster", () => {
-  it("is healthy beside a member of an older version, which counts as up", () => {
-    expect(diagnosisOf([up("n1"), up("n2"), { name: "n3", state: "older" }])).to.deep.equal({
-      level: "good",
-      text: "The cluster is healthy.",
-      detail: "n1 leads in term 2, and all 3 voters are up. The cluster can lose 1 of them.",
-      findings: [],
-    });
-  });
-
   const certificate = (days: number) => ({
-    certificatesEndMs: { client: NOW_MS + 300 * DAY_MS, peer: NOW_MS + days * DAY_MS },
+    certificateEnd: { atMs: NOW_MS + days * DAY_MS, issuer: null },
   });
   // Each row has n3's report, the expected finding, and a pattern for its reason and advice.
   for (const [third, title, says] of [
@@ -83,13 +74,13 @@ describe("the diagnosis of a cluster", () => {
     ],
     [up("n3", { failure: { message: "the log failed" } }), "n3 has failed", /^The log failed\. Keep/],
     [up("n3", { diskFull: true }), "n3 has a full disk", /Never delete files/],
-    [up("n3", {}, { isDiskLow: true }), "n3 is short of disk space", /Free or add disk space/],
-    [up("n3", {}, certificate(6)), "n3 has a certificate that expires within a week", /raftkv setup renew/],
-    [up("n3", {}, certificate(-1)), "n3 has an expired certificate", /raftkv setup renew/],
+    [up("n3", { diskLow: "bytes" }), "n3 is short of disk space", /Free or add disk space/],
+    [up("n3", certificate(6)), "n3 has a certificate that expires within a week", /raftkv setup renew/],
+    [up("n3", certificate(-1)), "n3 has an expired certificate", /raftkv setup renew/],
     [up("n3", { hashAlarm: "n2 differs" }), "replicas differ", /^n2 differs\. Keep/],
   ] as const) {
     it(`says that ${title}, with ${says.source}`, () => {
-      const { findings, text } = diagnosisOf([up("n1"), up("n2", {}, certificate(8)), third]);
+      const { findings, text } = diagnosisOf([up("n1"), up("n2", certificate(8)), third]);
       expect(text).to.equal(`The cluster is serving, but ${title}.`);
       expect(`${findings[0]?.reason} ${findings[0]?.advice}`).to.match(says);
     });
@@ -104,7 +95,6 @@ describe("the diagnosis of a cluster", () => {
     [backup(), { backup: null, witness: true }, []],
     [backup(), { backup: null, history: null }, []],
     [backup(), { backup: null, history: {} }, ["n3 has no backup"]],
-    [backup(), {}, ["n3 has no backup"]],
     [{ backup: null, history: {} }, backup(), ["n1 has no backup"]],
     [backup(), backup({ location: "/mnt/b" }), ["n3 backs up elsewhere"]],
     [backup(), backup({ failure: { code: "BACKUP_FULL", message: "full" } }), ["n3 cannot use the backup"]],

@@ -1,4 +1,4 @@
-import type { Borrower, Protocol, Service } from "@raftkv/node";
+import type { Protocol, Service } from "@raftkv/node";
 import { authRoutes } from "./auth/auth-service.js";
 import { guardLogin } from "./auth/login-gate.js";
 import { clusterRoutes } from "./cluster/cluster-service.js";
@@ -17,11 +17,8 @@ import { LocalMember } from "./api/local-member.js";
 
 const DISABLED = { leaderChanged() {}, tick() {}, flush() {} };
 
-/**
- * Serves etcd's v3 API. Pass it to a node in `protocols`. Programs written for 0.2.0 pass it as `lendTo`, so the result
- * is also a `Borrower`, the old form of a `Protocol`, in which `handler` is called `guest`.
- */
-export function etcdApi(node: Service): Protocol & Borrower {
+/** Serves etcd's v3 API. Pass it to a node in `protocols`. */
+export function etcdApi(node: Service): Protocol {
   if (node.options.etcdApi === "off") return DISABLED;
   const member = new LocalMember(node);
   const gate = new Gate(member);
@@ -50,7 +47,6 @@ export function etcdApi(node: Service): Protocol & Borrower {
   });
   return {
     handler: server,
-    guest: server,
     leaderChanged: () => gate.leaderChanged(),
     tick(nowMs) {
       gate.tick(nowMs);

@@ -174,10 +174,8 @@ export function assemble(
   const clusterSpace: ClusterSpace = new ClusterSpace({
     disk: space,
     peers: transport,
-    segmentBytes: segmentBytes(options),
     inflightBytes: () => frontend.admission.budget.inflightBytes,
     nameOf,
-    vitalsOf: (id) => frontend.vitals.of(id),
     onLess: () => frontend.admission.spaceLost(),
   });
   const { spaceReports } = transport;

@@ -55,7 +55,7 @@ export async function retireDamagedServer(
   const identity = identityOf(record, options, parts.logFormat ?? LOG_FORMAT);
   if (!(await othersHaveMajority(options, identity))) {
     damage.message +=
-      "; the node moves its data aside once a majority of the voters runs without it, on 0.3.0 or later: start them, and then this node. " +
+      "; the node moves its data aside once a majority of the voters runs without it: start them, and then this node. " +
       "If their data is lost too, run `raftkv recover` on a survivor, or restore a backup";
     throw Object.assign(damage, { mayPass: true });
   }

@@ -3,7 +3,6 @@ import type { LeaderHint } from "@raftkv/protocol";
 import { ANONYMOUS } from "./auth/login.js";
 import type { DiskSpace } from "./data-dir/disk-space.js";
 import type { RunOptions } from "./data-dir/drill.js";
-import type { Borrower } from "./deprecated.js";
 import type { Group } from "./group/group.js";
 import { inflightBytesMax } from "./group/inflight-bytes.js";
 import { watchRefusal } from "./group/serving.js";
@@ -181,7 +180,6 @@ export class Frontend {
       whyNot,
       scheduler,
       laneTo,
-      logFormatOf: (member) => formation.logFormatOf(formation.serverIdOf(member) ?? ""),
       onAnswered: () => this.#flushProtocols(),
     });
     const { forwarder } = this.forwarding;
@@ -236,9 +234,7 @@ export class Frontend {
     });
     this.service = service;
     this.#kvRoutes = new KvRoutes(service, authority, address);
-    const { lendTo, protocols = [] } = frontend.parts;
-    const borrowers = lendTo === undefined ? [] : [protocolOf(lendTo(service))];
-    this.#protocols = [...borrowers, ...protocols.map((create) => create(service))];
+    this.#protocols = (frontend.parts.protocols ?? []).map((create) => create(service));
   }
 
   async listen(): Promise<HostPort> {
@@ -312,8 +308,6 @@ export class Frontend {
 
   /** True while a write or a watch needs another tick to make progress. */
   get needsTicks(): boolean {
-    // Version 0.2.0 promised that a protocol given through `lendTo` is called on every tick.
-    if (this.#options.parts.lendTo !== undefined) return true;
     return this.admission.isWaiting || this.watches.behind > 0 || this.forwarding.forwarder.isResting;
   }
 
@@ -334,14 +328,4 @@ export class Frontend {
   /** Serves the node's own HTTP endpoints, such as `/health`. */
   readonly #servePage = (request: IncomingMessage, response: ServerResponse): void =>
     this.#options.onPage(request, response, this.address.handler);
-}
-
-/** Adapts the deprecated `lendTo` interface of 0.2.0 to `Protocol`. */
-function protocolOf(borrower: Borrower): Protocol {
-  return {
-    ...(borrower.guest === undefined ? {} : { handler: borrower.guest }),
-    leaderChanged: () => borrower.leaderChanged(),
-    tick: (nowMs) => borrower.tick(nowMs),
-    flush: () => borrower.flush(),
-  };
 }

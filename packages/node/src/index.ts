@@ -37,4 +37,3 @@ export { NEEDS } from "./auth/needs.js";
 export type { Need, AccessLevel } from "./auth/needs.js";
 export { prepareRootReset } from "./service/root-reset.js";
 export type { Authenticator } from "./auth/authenticator.js";
-export type * from "./deprecated.js";

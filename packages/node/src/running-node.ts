@@ -2,7 +2,6 @@ import type { Socket } from "node:net";
 import type { FileSystem } from "raft-ts";
 import type { FileSystemSpace } from "./data-dir/disk-space.js";
 import type { NodeStatus } from "./service/status.js";
-import type { Borrower } from "./deprecated.js";
 import type { Protocol, Service } from "./service/service.js";
 
 /** A node that runs in this process. */
@@ -39,6 +38,4 @@ export interface NodeParts {
   readonly settingsText?: string;
   /** @internal Sees each connection that a member has dialled, and may destroy it. A test cluster cuts links with this. */
   readonly onPeerSocket?: (caller: string | null, socket: Socket) => void;
-  /** @deprecated Use `protocols`. */
-  readonly lendTo?: (node: Service) => Borrower;
 }

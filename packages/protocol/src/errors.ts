@@ -1,4 +1,3 @@
-import { types } from "node:util";
 import { kindOfErrorCode } from "./error-codes.js";
 import type { ErrorCode } from "./error-codes.js";
 
@@ -94,9 +93,8 @@ export class RaftKvError extends Error {
   static override [Symbol.hasInstance](value: unknown): boolean {
     if (Function.prototype[Symbol.hasInstance].call(this, value)) return true;
     if (typeof value !== "object" || value === null) return false;
-    if (this === RaftKvError)
-      return IS_RAFTKV_ERROR in value || isUnmarked(value, ["RaftKvError", "ProtocolError"]);
-    return this === ProtocolError && (IS_PROTOCOL_ERROR in value || isUnmarked(value, ["ProtocolError"]));
+    if (this === RaftKvError) return IS_RAFTKV_ERROR in value;
+    return this === ProtocolError && IS_PROTOCOL_ERROR in value;
   }
 }
 
@@ -111,10 +109,3 @@ export class ProtocolError extends RaftKvError {
 
 Object.defineProperty(RaftKvError.prototype, IS_RAFTKV_ERROR, { value: true });
 Object.defineProperty(ProtocolError.prototype, IS_PROTOCOL_ERROR, { value: true });
-
-/** Errors from version 0.1.0 have no symbol, so they are recognized by their name and fields. */
-function isUnmarked(value: object, names: readonly string[]): boolean {
-  return (
-    types.isNativeError(value) && names.includes(value.name) && "code" in value && "outcomeKnown" in value
-  );
-}

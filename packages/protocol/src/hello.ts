@@ -13,25 +13,14 @@ import { count, describe, isCount, text } from "./wire/values.js";
 
 /** Path of the WebSocket upgrade on a node's client address. */
 export const CLIENT_PATH = "/v1/client";
-/** A client sends this upgrade header to have its connection relayed to the leader. Older nodes ignore it. */
+/** A client sends this upgrade header to have its connection relayed to the leader. */
 export const RELAY_HEADER = "x-raftkv-relay";
 /** An embedded node's own client sends this upgrade header, so that its member's certificate counts as root (A13). */
 export const AS_MEMBER_HEADER = "x-raftkv-as-member";
 
 /** The supported protocol versions, inclusive. */
-export const PROTOCOL_VERSION_MIN = 1;
+export const PROTOCOL_VERSION_MIN = 7;
 export const PROTOCOL_VERSION_MAX = 7;
-
-/** The first version in which one frame of events may address several watches. */
-export const VERSION_OF_SHARED_EVENTS = 2;
-/** The first version with streams, counters, key TTLs and client-chosen lease ids. See `needsVersion3`. */
-export const VERSION_OF_STREAMS = 3;
-/** The first version in which a node may send warnings. */
-export const VERSION_OF_WARNINGS = 4;
-/** The first version whose nodes relay a connection to the leader. */
-export const VERSION_OF_RELAYS = 4;
-/** The first version with the operation `keyTimeToLive` and the access type "append". */
-export const VERSION_OF_KEY_TTL = 4;
 
 /** WebSocket close codes that a node uses (RFC 6455, §7.4.1). */
 export const CLOSE_GOING_AWAY = 1001;
@@ -132,7 +121,8 @@ export function answerHello(
   if (version < Math.max(hello.versionMin, PROTOCOL_VERSION_MIN)) {
     const message =
       `the client speaks protocol versions ${hello.versionMin} to ${hello.versionMax}, ` +
-      `node ${node.nodeName} speaks ${PROTOCOL_VERSION_MIN} to ${PROTOCOL_VERSION_MAX}`;
+      `node ${node.nodeName} speaks ${PROTOCOL_VERSION_MIN} to ${PROTOCOL_VERSION_MAX}` +
+      (hello.versionMax < PROTOCOL_VERSION_MIN ? ": upgrade the client" : "");
     return refuse(new RaftKvError("UNSUPPORTED_VERSION", message));
   }
   if (hello.clusterId !== null && node.clusterId === "") {
@@ -172,11 +162,14 @@ export function decodeHelloAnswer(bytes: Buffer): Welcome | Refusal {
   if (fields[1] === false) {
     const code = errorCodeOfWire(count(fields[4], "the refusal's code"));
     if (code === null) throw new ProtocolError(`the refusal's code is ${describe(fields[4])}, which is none`);
+    const versionMax = count(fields[3], "the highest version");
+    // The client adds this advice, because a node that is too old gives none.
+    const advice = versionMax < PROTOCOL_VERSION_MIN ? ": upgrade the node" : "";
     return {
       accepted: false,
       versionMin: count(fields[2], "the lowest version"),
-      versionMax: count(fields[3], "the highest version"),
-      error: new RaftKvError(code, text(fields[5], "the refusal's message")),
+      versionMax,
+      error: new RaftKvError(code, text(fields[5], "the refusal's message") + advice),
     };
   }
   if (fields[1] !== true)

@@ -15,7 +15,7 @@ import { expect } from "chai";
 import { Packr } from "msgpackr";
 
 const packr = new Packr({ useRecords: false });
-const hello = { versionMin: 1, versionMax: 1, clusterId: null, clientName: "app" };
+const hello = { versionMin: 7, versionMax: 7, clusterId: null, clientName: "app" };
 const leader = { name: "n2", address: "127.0.0.1:7402", term: 9 };
 const members = [{ name: "n1", client: "127.0.0.1:7401" }];
 const node = { clusterId: "c1", nodeName: "n1", leader, limits: DEFAULT_LIMITS, members };
@@ -28,15 +28,15 @@ describe("the handshake", () => {
   });
 
   it("a hello and its answer have the bytes that docs/internals/protocol.md shows", () => {
-    expect(encodeHello(hello).toString("hex")).to.equal("95a6726166746b760101c0a3617070");
+    expect(encodeHello(hello).toString("hex")).to.equal("95a6726166746b760707c0a3617070");
     expect(answerHello(hello, { ...node, leader: null, members: [] }).bytes.toString("hex")).to.equal(
-      "98a6726166746b76c301a26331a26e31c097ce00400000cd1000ce00010000ce00100000cd0400cd2710cd271090",
+      "98a6726166746b76c307a26331a26e31c097ce00400000cd1000ce00010000ce00100000cd0400cd2710cd271090",
     );
   });
 
   it("an accepting answer carries the version, cluster id, node name, leader, limits and members", () => {
     const { answer, bytes } = answerHello(hello, node);
-    expect(answer).to.deep.equal({ accepted: true, version: 1, ...node });
+    expect(answer).to.deep.equal({ accepted: true, version: 7, ...node });
     expect(decodeHelloAnswer(bytes)).to.deep.equal(answer);
     expect(decodeHelloAnswer(answerHello(hello, { ...node, leader: null }).bytes)).to.have.property(
       "leader",
@@ -83,12 +83,12 @@ describe("the handshake", () => {
   });
 
   it("extra fields that a newer version appends are ignored", () => {
-    const longer = packr.pack(["raftkv", 1, 3, null, "app", "from the future", [1, 2]]);
-    expect(decodeHello(longer)).to.deep.equal({ ...hello, versionMax: 3 });
+    const longer = packr.pack(["raftkv", 7, 9, null, "app", "from the future", [1, 2]]);
+    expect(decodeHello(longer)).to.deep.equal({ ...hello, versionMax: 9 });
     const welcome = packr.pack([
       "raftkv",
       true,
-      1,
+      7,
       "c1",
       "n1",
       null,

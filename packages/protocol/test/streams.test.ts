@@ -11,11 +11,9 @@ import {
   decodeClientFrame,
   encodeRecords,
   encodeRequests,
-  getRequest,
   incrementRequest,
   leaseGrantRequest,
   leaseOfId,
-  needsVersion3,
   parseChunkKey,
   putRequest,
   streamChangeRequest,
@@ -69,22 +67,6 @@ describe("version 3 of the client protocol", () => {
         op: Op.streamChange,
         change,
       });
-  });
-
-  it("needsVersion3 is true only for requests that an older node cannot decode", () => {
-    const nested = (op: TxnOp): WireRequest =>
-      txnRequest(1, 0, {
-        compares: [],
-        then: [],
-        else: [{ kind: "txn", compares: [], then: [op], else: [] }],
-      });
-    const newer = [
-      ...NEW_OPS.map(nested),
-      leaseGrantRequest(1, 0, 5, 1n),
-      putRequest(1, 0, bytes("k"), bytes("v"), 0, false, PLAIN_PUT),
-    ];
-    const older = [nested(PLAIN), leaseGrantRequest(1, 0, 5), getRequest(1, 0, bytes("k"), true)];
-    expect([newer.every(needsVersion3), older.some(needsVersion3)]).to.deep.equal([true, false]);
   });
 
   it("refuses a faulty request alone, and names the cause (C6, C7)", () => {

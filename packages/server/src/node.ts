@@ -16,6 +16,7 @@ export type {
   TestClusterOptions,
 } from "@raftkv/node";
 
+/** Adds etcd's API and the console to the protocols in `parts`. */
 function withProtocols(parts: NodeParts = {}): NodeParts {
   return { ...parts, protocols: [etcdApi, ...(parts.protocols ?? []), consoleProtocol] };
 }

@@ -9,7 +9,7 @@ import {
 import type { Checkpoint } from "./checkpoint/checkpoint-file.js";
 import { databasePath, generationsIn } from "./disk/generations.js";
 import { levelFailure } from "./disk/level-failure.js";
-import type { StoreDisk, ResolvedOptions } from "./options.js";
+import type { StoreDisk, StoreOptions } from "./options.js";
 import { storeParts } from "./store-parts.js";
 import type { StoreParts } from "./store-parts.js";
 import { changesAfter } from "./record/record-keys.js";
@@ -31,7 +31,7 @@ export interface OpenedStore {
  */
 export async function openAtCheckpoint(
   directory: string,
-  options: ResolvedOptions,
+  options: StoreOptions,
   disk: StoreDisk,
 ): Promise<OpenedStore> {
   const { fileSystem } = disk;
@@ -69,7 +69,7 @@ export async function openAtCheckpoint(
 export async function openGeneration(
   location: string,
   checkpoint: Checkpoint | null,
-  options: ResolvedOptions,
+  options: StoreOptions,
   disk: StoreDisk,
 ): Promise<Pick<OpenedStore, "parts" | "undoneChanges">> {
   const database = await disk.openDatabase(location, {

@@ -10,7 +10,7 @@ import { SCAN_STEPS_PER_ENTRY } from "./tables/scan-waste.js";
 const MIB = 1024 * 1024;
 
 /** The store's options with defaults filled in. docs/internals/decisions/0004-store-layout.md explains them. */
-export interface ResolvedOptions extends DatabaseOptions {
+export interface StoreOptions extends DatabaseOptions {
   /** The sync mode for writes from the Raft log. */
   readonly mode: FsmSyncMode;
   /** The size of the cache of latest values, not including the memtables. */
@@ -38,16 +38,7 @@ export interface ResolvedOptions extends DatabaseOptions {
   readonly onOpening: (records: number) => void;
 }
 
-/** These options were added later. They stay optional, so that programs for earlier releases still type-check. */
-type LaterOption = "memtableBytesMax" | "scanValueBytesMax" | "scanStepsPerEntry";
-
-export interface StoreOptions
-  extends Omit<ResolvedOptions, LaterOption>, Partial<Pick<ResolvedOptions, LaterOption>> {
-  /** @deprecated Use `memtableBytesMax`, which wins if both are given. */
-  readonly unsettledBytesMax: number;
-}
-
-const DEFAULTS: ResolvedOptions = {
+const DEFAULTS: StoreOptions = {
   mode: "nosync",
   cacheBytes: 40 * MIB,
   headerBytesMax: 1024 * MIB,
@@ -76,11 +67,8 @@ export interface StoreDisk {
 export const REAL_DISK: StoreDisk = { fileSystem: nodeFileSystem, openDatabase };
 
 /** Fills in the defaults. @throws {StoreError} INVALID_ARGUMENT if a size is not a non-negative integer. */
-export function storeOptions(options: Partial<StoreOptions>): ResolvedOptions {
-  const { unsettledBytesMax: alias = DEFAULTS.memtableBytesMax, ...others } = options;
-  checkSize("unsettledBytesMax", alias);
-  // Later fields win: `memtableBytesMax` over its deprecated alias, and the alias over the default.
-  const complete = { ...DEFAULTS, memtableBytesMax: alias, ...others };
+export function storeOptions(options: Partial<StoreOptions>): StoreOptions {
+  const complete = { ...DEFAULTS, ...options };
   for (const name of [
     "cacheBytes",
     "headerBytesMax",

@@ -3,7 +3,7 @@ import type { Checkpoint } from "./checkpoint/checkpoint-file.js";
 import type { Database } from "./disk/database.js";
 import { History } from "./read/history.js";
 import { LatestVersions } from "./memory/latest-versions.js";
-import type { ResolvedOptions } from "./options.js";
+import type { StoreOptions } from "./options.js";
 import { EMPTY_POSITION } from "./record/position.js";
 import type { Position } from "./record/position.js";
 import { RevisionPins } from "./read/revision-pins.js";
@@ -32,7 +32,7 @@ export interface StoreParts {
 export function storeParts(
   database: Database,
   checkpoint: Checkpoint | null,
-  options: ResolvedOptions,
+  options: StoreOptions,
 ): StoreParts {
   const { index, term, revision, floor, keys } = checkpoint ?? EMPTY_POSITION;
   const { unwrittenBytesMax } = options;

@@ -26,7 +26,7 @@ import { OldGenerations } from "./disk/old-generations.js";
 import { openAtCheckpoint } from "./open.js";
 import type { OpenedStore } from "./open.js";
 import { REAL_DISK, storeOptions } from "./options.js";
-import type { ResolvedOptions, StoreDisk, StoreOptions } from "./options.js";
+import type { StoreDisk, StoreOptions } from "./options.js";
 import { ReadableStore } from "./readable-store.js";
 import type { Applied } from "./readable-store.js";
 import { Flusher } from "./checkpoint/flusher.js";
@@ -48,7 +48,7 @@ const ALREADY_DURABLE: WhenDurable = () => Promise.resolve();
 export class Store extends ReadableStore {
   /** @internal Resolves once the databases that this one has replaced are deleted. */
   readonly oldRemoved: Promise<void>;
-  readonly #options: ResolvedOptions;
+  readonly #options: StoreOptions;
   readonly #fileSystem: StoreDisk["fileSystem"];
   readonly #flusher: Flusher;
   readonly #checkpointer: Checkpointer;
@@ -71,7 +71,7 @@ export class Store extends ReadableStore {
   /** Set while a snapshot is being opened. It resolves when entries may be applied again. */
   #snapshotOpening: Promise<void> | null = null;
 
-  private constructor(directory: string, opened: OpenedStore, options: ResolvedOptions, disk: StoreDisk) {
+  private constructor(directory: string, opened: OpenedStore, options: StoreOptions, disk: StoreDisk) {
     const { parts, checkpoint, generation, old } = opened;
     super(parts);
     const { queue, position } = parts;

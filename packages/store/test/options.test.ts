@@ -17,22 +17,16 @@ async function flushesWith(options: Partial<StoreOptions>): Promise<number> {
 describe("The memtable size option", () => {
   afterEach(removeDirectories);
 
-  for (const name of ["memtableBytesMax", "unsettledBytesMax"]) {
-    it(`is set by ${name}`, async () => {
-      expect(await flushesWith({ [name]: 100 })).to.equal(1);
-      expect(await flushesWith({ [name]: 100_000 })).to.equal(0);
-    });
+  it(`is set by memtableBytesMax`, async () => {
+    expect(await flushesWith({ memtableBytesMax: 100 })).to.equal(1);
+    expect(await flushesWith({ memtableBytesMax: 100_000 })).to.equal(0);
+  });
 
-    it(`is rejected if ${name} is negative, fractional or NaN`, () => {
-      for (const size of [-1, 0.5, Number.NaN]) {
-        expect(() => storeOptions({ [name]: size }))
-          .to.throw(`${name} is ${size}`)
-          .with.property("code", "INVALID_ARGUMENT");
-      }
-    });
-  }
-
-  it("comes from memtableBytesMax if its deprecated alias is given too", () => {
-    expect(storeOptions({ memtableBytesMax: 0, unsettledBytesMax: 7 }).memtableBytesMax).to.equal(0);
+  it(`is rejected if memtableBytesMax is negative, fractional or NaN`, () => {
+    for (const size of [-1, 0.5, Number.NaN]) {
+      expect(() => storeOptions({ memtableBytesMax: size }))
+        .to.throw(`memtableBytesMax is ${size}`)
+        .with.property("code", "INVALID_ARGUMENT");
+    }
   });
 });

@@ -4,6 +4,7 @@ import { Readable, Writable } from "node:stream";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import type * as Cli from "@raftkv/cli";
 import type * as Client from "@raftkv/client";
+import type * as Etcd from "@raftkv/etcd";
 import type * as Node from "@raftkv/node";
 import type * as Protocol from "@raftkv/protocol";
 
@@ -39,6 +40,7 @@ export interface Answer {
 interface Modules {
   "@raftkv/cli": typeof Cli;
   "@raftkv/client": typeof Client;
+  "@raftkv/etcd": typeof Etcd;
   "@raftkv/etcd/node": typeof Node;
   "@raftkv/node": typeof Node;
   "@raftkv/protocol": typeof Protocol;
@@ -95,13 +97,17 @@ export class Build {
     return (await import(pathToFileURL(entry.code).href)) as Modules[Name];
   }
 
+  /** Starts a node in this process that also serves etcd's API, if the build has it. */
+  async startNode(options?: Node.NodeOptions): Promise<Node.RunningNode> {
+    if (this.entryPoints.some(({ specifier }) => specifier === "@raftkv/etcd/node"))
+      return (await this.load("@raftkv/etcd/node")).startNode(options);
+    const protocols = this.hasStreams ? [(await this.load("@raftkv/etcd")).etcdApi] : [];
+    return (await this.load("@raftkv/node")).startNode(options, { protocols });
+  }
+
   /** Streams, expiring keys and users were released together with the package `@raftkv/etcd`. */
   get hasStreams(): boolean {
     return this.packages.some(({ name }) => name === "@raftkv/etcd");
-  }
-
-  get hasConsole(): boolean {
-    return this.packages.some(({ name }) => name === "@raftkv/console");
   }
 
   /** Returns the path and text of every compiled file in a package. */

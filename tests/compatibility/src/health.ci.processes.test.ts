@@ -21,7 +21,7 @@ async function health(...endpoints: string[]): Promise<{ code: number; output: s
   return { code: exitCode, output: stdout + stderr };
 }
 
-for (const release of RELEASES.filter(({ version }) => ["0.9.0", "0.10.0", "0.11.0"].includes(version)))
+for (const release of RELEASES.filter(({ version }) => ["0.10.0", "0.11.0"].includes(version)))
   describe(`health, with ${release.version} (C30)${release.version === "0.11.0" ? "" : " @long"}`, () => {
     let executable: string;
     before(async function () {

@@ -13,7 +13,7 @@ import { Trial } from "./jobs/trial.js";
 import type { Place } from "./jobs/trial.js";
 import { RELEASES } from "./releases.js";
 
-const RELEASE = RELEASES[6];
+const RELEASE = RELEASES[11];
 const SCRIPTS_AT_ONCE = 4;
 const TOOLS = "script -qec 'timeout 30 setsid flock /dev/null true' /dev/null";
 
@@ -37,12 +37,7 @@ describe(`a script runs under this build as under ${RELEASE.version}, and its da
     const under = (build: Build | null) => new Trial(place, script, ending, build).outcome();
     const [alone, before, today] = await Promise.all([under(null), under(released), under(TODAY)]);
     const all = `${title}: ${JSON.stringify({ alone, before, today })}`;
-    const step = script.differs?.at[ending];
-    if (script.differs !== undefined && step !== undefined) {
-      expect(before.programs["step"], all).to.deep.equal(script.differs.before);
-      expect(today, all).to.deep.equal({ ...before, programs: { ...before.programs, step } });
-      console.log(`      ${title} differs, because ${script.differs.because}`);
-    } else expect(today, all).to.deep.equal(before);
+    expect(today, all).to.deep.equal(before);
     if (ending === "a normal end") expect(today.code, all).to.equal(alone.code);
     for (const [name, fate] of Object.entries(today.programs)) {
       if (name === "daemon") expect(fate, all).to.deep.equal(alone.programs[name]);

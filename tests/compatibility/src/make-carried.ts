@@ -1,8 +1,6 @@
 // This program regenerates the files in `carried/` from a release. README.md says when to run it.
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { temporaryDirectory } from "@raftkv/kit";
-import { ROOT } from "./build.js";
 import { releasedBuild, whyNoReleasedBuild } from "./from-history.js";
 import { RELEASES, carried } from "./releases.js";
 import type { Release } from "./releases.js";
@@ -14,8 +12,6 @@ import { PARTS, recordedFacts } from "./surface/parts.js";
 
 async function makeSurface(release: Release): Promise<void> {
   const build = await releasedBuild(release);
-  const tsc = [join(ROOT, "node_modules/typescript/bin/tsc"), "-b", "--noCheck", "--emitDeclarationOnly"];
-  await runTool(process.execPath, [...tsc, ...build.packages.map(({ folder }) => folder)], ROOT);
   const earlier = RELEASES.slice(
     0,
     RELEASES.findIndex((one) => one === release),

@@ -11,17 +11,11 @@ import { MixedCluster } from "./mixed/mixed-cluster.js";
 import { useCommand, useLibrary } from "./mixed/programs.js";
 import { RELEASES } from "./releases.js";
 
-/** The releases from this log format on send a snapshot as copied files. */
-const FORMAT_OF_COPIES = 13;
-/** The releases from this log format on verify copied files before they install them, and so are sent such files. */
-const FORMAT_OF_VERIFIED_COPIES = 14;
+/** Members of releases with an older log format are refused, as refusals.long.processes.test.ts shows. */
+const MEMBER_FORMAT_MIN = 14;
 
 /** Enables authentication, and makes each build's client use all the features of log format 6. */
-async function useStreamsAndUsers(
-  cluster: MixedCluster,
-  builds: Record<string, Build>,
-  logFormat: number,
-): Promise<void> {
+async function useStreamsAndUsers(cluster: MixedCluster, builds: Record<string, Build>): Promise<void> {
   const root = await cluster.connect(TODAY);
   await root.auth.addUser(ROOT_LOGIN.user, ROOT_LOGIN.password);
   await root.auth.grant(ROOT_LOGIN.user, "root");
@@ -32,12 +26,12 @@ async function useStreamsAndUsers(
     const connect = (login: object) => connectWith(build, cluster.nodes, login);
     cluster.run(`${name} keys that expire`, expiringKeys(client, `expiring/${name}/`));
     cluster.run(`${name} streams`, await streams(client, `streams/${name}/`));
-    cluster.run(`${name} logins`, logins(client, `${name}-`, connect, build !== TODAY && logFormat < 8));
+    cluster.run(`${name} logins`, logins(client, `${name}-`, connect));
   }
 }
 
-for (const release of RELEASES) {
-  const mark = release === RELEASES[0] || release === RELEASES.at(-1) ? "" : " @long";
+for (const release of RELEASES.filter(({ logFormat }) => logFormat >= MEMBER_FORMAT_MIN)) {
+  const mark = release === RELEASES.at(-1) ? "" : " @long";
   describe(`${release.version}, built from git's history, beside today's build${mark}`, function () {
     let released: Build;
 
@@ -78,15 +72,15 @@ for (const release of RELEASES) {
           cluster.write(client, `${name}/`);
           cluster.run(`${name} leases`, await leases(client, `leases/${name}/`));
         }
-        if (released.hasStreams) await useStreamsAndUsers(cluster, builds, old);
-        for (const [name, build] of release.queueLayout === null ? [] : Object.entries(builds))
+        await useStreamsAndUsers(cluster, builds);
+        for (const [name, build] of Object.entries(builds))
           cluster.run(`${name} jobs`, jobs(await cluster.connect(build), name));
         await cluster.expectServing(old);
 
         // A current node receives a snapshot from a leader that runs the release.
         await cluster.kill("n1");
         await cluster.returnBySnapshot("n1", TODAY);
-        expect(["n2", "n3"].some((name) => cluster.hasSentFiles(name))).to.equal(old >= FORMAT_OF_COPIES);
+        expect(["n2", "n3"].some((name) => cluster.hasSentFiles(name))).to.equal(true);
         await cluster.expectServing(old);
         await cluster.expectSameState();
 
@@ -94,7 +88,7 @@ for (const release of RELEASES) {
         await cluster.lead("n1");
         await cluster.stop("n2");
         await cluster.returnBySnapshot("n2", released);
-        expect(cluster.hasSentFiles("n1")).to.equal(old >= FORMAT_OF_VERIFIED_COPIES);
+        expect(cluster.hasSentFiles("n1")).to.equal(true);
         await cluster.expectServing(old);
         await cluster.expectSameState();
 
@@ -104,11 +98,7 @@ for (const release of RELEASES) {
         await cluster.expectServing(old);
         await cluster.lead("n3");
         await cluster.expectServing(old);
-        await cluster.expectConsole("n1", [
-          "answered",
-          "answered",
-          released.hasConsole ? "answered" : "older",
-        ]);
+        await cluster.expectConsole("n1", ["answered", "answered", "answered"]);
         await cluster.expectSameState();
         await cluster.kill("n3");
         // Both running nodes support the new format, but it must stay off because n3 could return without an upgrade.

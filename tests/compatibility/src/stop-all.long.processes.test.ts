@@ -4,7 +4,7 @@ import { existsSync, readFileSync, readdirSync, statSync, writeFileSync } from "
 import { join } from "node:path";
 import type { Client } from "@raftkv/client";
 import { LOG_FORMAT } from "@raftkv/fsm";
-import { PATIENCE_MS, closeWithTest, codeOf, skipFor, until } from "@raftkv/kit";
+import { PATIENCE_MS, closeWithTest, codeOf, skipFor, skipWithout, until } from "@raftkv/kit";
 import { planCluster } from "@raftkv/kit/cluster";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { expect } from "chai";
@@ -12,6 +12,7 @@ import { TODAY } from "./build.js";
 import { releasedBuild, whyNoReleasedBuild } from "./from-history.js";
 import { RELEASES } from "./releases.js";
 import type { Release } from "./releases.js";
+import { runTool } from "./run-tool.js";
 import { readContents } from "./stored/contents.js";
 import type { Contents } from "./stored/contents.js";
 import { expectJobsGoOn, writeJobs } from "./stored/jobs.js";
@@ -130,4 +131,17 @@ describe(`a copy of files that ${RELEASE_9.version} has left unverified (S22)`, 
       await expectAllData(nodes, await nodes.connect(), contents);
       expect(hasSaid("n2", "has stopped serving")).to.equal(isDamaged);
     });
+});
+
+describe("a snapshot that etcdctl saves (S17)", function () {
+  it("has no stamps, so even a release before 0.4.0 reads it", async function () {
+    skipWithout(this, "etcdctl");
+    const { nodes, released } = await startFilled(this, RELEASES[2]);
+    await stopAll(nodes);
+    await nodes.start();
+    await (await nodes.connect()).put("stamped", "");
+    const file = join(nodes.dir, "etcd.snap");
+    await runTool("etcdctl", ["--endpoints", nodes.endpoint("n2"), "snapshot", "save", file], nodes.dir);
+    expect(await released.command(["snapshot", "inspect", file])).to.include({ exitCode: 0 });
+  });
 });

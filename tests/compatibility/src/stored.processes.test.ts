@@ -11,7 +11,7 @@ import { LOG_FORMAT } from "@raftkv/fsm";
 import { PATIENCE_MS, PATIENTLY, skipWithout, temporaryDirectory, until } from "@raftkv/kit";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { freePorts, parseNodeOptions } from "@raftkv/node";
-import { decodeNodeFrame } from "@raftkv/protocol";
+import { PROTOCOL_VERSION_MAX, decodeHello, decodeNodeFrame, encodeHello } from "@raftkv/protocol";
 import { expect } from "chai";
 import { ROOT_LOGIN, statusOf } from "./asking.js";
 import { TODAY } from "./build.js";
@@ -121,8 +121,7 @@ async function restoreAndStart(folder: string) {
     logLevel: "silent",
     walSegmentBytes: "1MiB",
   };
-  const { startNode } = await TODAY.load("@raftkv/etcd/node");
-  return startNode(parseNodeOptions(settings, {}));
+  return TODAY.startNode(parseNodeOptions(settings, {}));
 }
 
 for (const release of RELEASES) {
@@ -186,7 +185,9 @@ function storedTests(release: Release): void {
       answer,
     }: UnconfirmedWrite): Promise<void> {
       const endpoint = await ensureRunning();
-      const frames = [hello, request].map((frame) => Buffer.from(frame, "hex"));
+      // The release's own protocol version may be refused by now, so the hello offers today's.
+      const greeting = { ...decodeHello(Buffer.from(hello, "hex")), versionMax: PROTOCOL_VERSION_MAX };
+      const frames = [Buffer.from(encodeHello(greeting)), Buffer.from(request, "hex")];
       const [, again = Buffer.alloc(0)] = await exchange({ endpoint, path }, frames);
       expect(decodeNodeFrame(again)).to.deep.equal(decodeNodeFrame(Buffer.from(answer, "hex")));
       expect(await statusOf(endpoint)).to.include({ revision: expected.directory.contents.revision });

@@ -1,9 +1,7 @@
-import { writeDeclarations } from "@raftkv/kit";
 import { expect } from "chai";
 import { TODAY } from "./build.js";
 import { RELEASES } from "./releases.js";
 import { Facts } from "./surface/facts.js";
-import { exportFacts } from "./surface/names.js";
 import { REMOVED } from "./surface/removed.js";
 import { PARTS, recordedFacts } from "./surface/parts.js";
 
@@ -13,7 +11,6 @@ describe("today's build still has what a program written against a release uses"
   const note = ({ code, message }: Error & { code?: string }): void => {
     if (code?.startsWith("RAFTKV_") === true) warnings.push(message);
   };
-  before(writeDeclarations);
   before(() => void process.on("warning", note));
   after(() => {
     process.off("warning", note);
@@ -32,16 +29,6 @@ describe("today's build still has what a program written against a release uses"
       );
       expect(missing, `gone:\n${missing.join("\n")}\n`).to.have.length(0);
     });
-});
-
-describe("what the packages need from each other", () => {
-  const PRIVATE =
-    /^@raftkv\/(?:node\/console|node\/duration|client\/queue-layout|fsm\/settings|protocol\/options) /;
-
-  it("goes through ./internal, and not through a new entry point or a released private one", async () => {
-    const added = (await exportFacts(TODAY)).missingIn(recordedFacts(RELEASES, "exports.txt"));
-    expect(added.filter((line) => PRIVATE.test(line) || line.includes(" paths: "))).to.deep.equal([]);
-  });
 });
 
 describe("the comparison of two surfaces", () => {

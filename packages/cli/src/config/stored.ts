@@ -1,7 +1,7 @@
 // Reads the keys under a prefix, and tells the settings from the keys that programs keep there.
 import type { Client, KeyValue, RangeOptions } from "@raftkv/client";
 import { QUEUE_KEY, expiringKeysAt } from "@raftkv/client/internal";
-import { spanOf, unlessTooOld } from "../export/chunks.js";
+import { spanOf } from "../export/chunks.js";
 
 export const isOfQueue = (key: string): boolean => QUEUE_KEY.test(key);
 
@@ -32,7 +32,7 @@ export async function readStored(
     for await (const { key } of expiringKeysAt(client, spanOf({ prefix }), { revision }))
       expiring.add(idOf(key));
   };
-  if (options.consistency !== "serializable") await unlessTooOld(listExpiring(), undefined);
+  if (options.consistency !== "serializable") await listExpiring();
   const keys = new Map<string, StoredKey>();
   for (const kv of entries) {
     const id = idOf(kv.key);

@@ -1,7 +1,7 @@
 // Finds a route to a member: directly, or relayed by a node that has already answered, called the entrance.
 import { setTimeout as pause } from "node:timers/promises";
 import type { NodeStatus } from "@raftkv/node";
-import { Late, RelayRefused, normalAddress, statusAlong } from "@raftkv/launcher";
+import { Late, normalAddress, statusAlong } from "@raftkv/launcher";
 import type { Probe, Question, Route } from "@raftkv/launcher";
 
 /**
@@ -13,8 +13,6 @@ const HEAD_START_MS = 500;
 export interface Found {
   readonly route: Route;
   readonly probe: Probe<NodeStatus>;
-  /** Set if a node's version is too old to relay the request, or to accept a relayed one. */
-  readonly isOld?: boolean;
 }
 
 /** A node that has answered, and can pass requests on to the other members. */
@@ -92,8 +90,7 @@ async function ask(route: Route, question: Question): Promise<Attempt> {
  */
 function chooseAttempt(direct: Attempt, relayed: Attempt, entrance: Entrance): Found {
   if (relayed.probe.ok) return relayed;
-  const isOld = relayed.error instanceof RelayRefused && relayed.error.status === 400;
-  if (direct.probe.ok || isOld) return { ...direct, isOld };
+  if (direct.probe.ok) return direct;
   if (relayed.probe.denial !== undefined) return relayed;
   if (isOwnAddress(entrance)) return direct;
   const reason = `${direct.probe.reason}; through ${entrance.address}: ${relayed.probe.reason}`;

@@ -65,10 +65,9 @@ function rowsToAdd(rows: readonly NodeRow[], member: ListedMember, answer: Found
   const known = [...rows, ...member.entrance.status.members];
   const leadsToKnownNode = row.name !== member.name && known.some(({ name }) => name === row.name);
   if (!leadsToKnownNode) return [row];
-  // The member is then reported as unreachable, since relaying has failed too. But nothing is known about it if a node
-  // is too old to relay, or if another cluster has answered. That answer is shown instead, once for each address.
-  const isOtherCluster = row.status?.clusterId !== member.entrance.status.clusterId;
-  if (answer.isOld === true || isOtherCluster)
+  // The member is then reported as unreachable, since relaying has failed too. But nothing is known about it if another
+  // cluster has answered. That answer is shown instead, once for each address.
+  if (row.status?.clusterId !== member.entrance.status.clusterId)
     return rows.some(({ endpoint }) => endpoint === member.address) ? [] : [row];
   const reason = `its address leads to ${row.name}, and it does not answer through ${member.entrance.address}`;
   return [rowOf(member, { ...answer, probe: { ok: false, reason } })];

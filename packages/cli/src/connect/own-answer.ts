@@ -39,8 +39,7 @@ export async function askReached(row: NodeRow, question: Question): Promise<[Pro
 
 /** Returns whether a route names the member, or has an address that only this member advertises. */
 function leadsOnlyTo(status: NodeStatus | null, { address, member }: Route): boolean {
-  // A node before 0.4.0 cannot be asked by name, so its address has to be trusted.
-  if (status === null || member !== undefined || /^0\.[1-3]\./.test(status.version)) return true;
+  if (status === null || member !== undefined) return true;
   if (clientOf(status) === undefined) return status.clusterId !== null;
   // An empty node does not know the others' addresses, so any of them may be this one.
   const there = status.members.filter(

@@ -35,31 +35,22 @@ export function overlap(one: Span, other: Span): Span | null {
   return end !== null && Buffer.compare(start, end) >= 0 ? null : { start, end };
 }
 
-/** Returns `otherwise` if the cluster runs a version that is too old for the request. */
-export async function unlessTooOld<T>(work: Promise<T>, otherwise: T): Promise<T> {
-  try {
-    return await work;
-  } catch (error) {
-    if ((error as { code?: unknown }).code === "NOT_UPGRADED") return otherwise;
-    throw error;
-  }
-}
-
 type Reading = Pick<RangeOptions, "consistency" | "timeoutMs">;
 
 /** Returns the streams whose names are in the span, sorted by name. */
-export function streamsIn(client: Client, span: Span, options: Reading): Promise<StreamInfo<Uint8Array>[]> {
-  const list = async (): Promise<StreamInfo<Uint8Array>[]> => {
-    const streams: StreamInfo<Uint8Array>[] = [];
-    // `after` is exclusive, so the listing begins at a shorter name, and `isIn` drops the names before the span.
-    const after = span.start.length > 1 ? { after: span.start.subarray(0, -1) } : {};
-    for await (const info of client.streams({ prefix: new Uint8Array(0) }, { ...options, ...after })) {
-      if (span.end !== null && Buffer.compare(info.name, span.end) >= 0) break;
-      if (isIn(span, info.name)) streams.push(info);
-    }
-    return streams;
-  };
-  return unlessTooOld(list(), []);
+export async function streamsIn(
+  client: Client,
+  span: Span,
+  options: Reading,
+): Promise<StreamInfo<Uint8Array>[]> {
+  const streams: StreamInfo<Uint8Array>[] = [];
+  // `after` is exclusive, so the listing begins at a shorter name, and `isIn` drops the names before the span.
+  const after = span.start.length > 1 ? { after: span.start.subarray(0, -1) } : {};
+  for await (const info of client.streams({ prefix: new Uint8Array(0) }, { ...options, ...after })) {
+    if (span.end !== null && Buffer.compare(info.name, span.end) >= 0) break;
+    if (isIn(span, info.name)) streams.push(info);
+  }
+  return streams;
 }
 
 /** Counts the keys in a span at one revision, excluding the chunks of `streams`. */

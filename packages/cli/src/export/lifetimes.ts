@@ -1,7 +1,7 @@
 import type { Client, ExpiringKey, KeyValue } from "@raftkv/client";
 import { expiringKeysAt } from "@raftkv/client/internal";
 import { counted } from "@raftkv/base/command";
-import { isIn, nameOf, unlessTooOld } from "./chunks.js";
+import { isIn, nameOf } from "./chunks.js";
 import type { Span } from "./chunks.js";
 
 /** As a revision to read at, 0 means the current one. */
@@ -48,21 +48,15 @@ export class Lifetimes {
   ): Promise<Lifetimes> {
     if (asked !== CURRENT) {
       const pastKeys = expiringKeysAt(client, span, { revision: asked, timeoutMs });
-      const past = await unlessTooOld(listingOf(pastKeys, span), null);
-      if (past !== null) {
-        warnOfOverdue(past, warn);
-        // This listing is exact, so it stands for both.
-        const listings = { firstListing: past, secondListing: past };
-        return new Lifetimes({ revisionBefore: asked, revision: asked, ...listings, tookMs: 0 });
-      }
-      warn(
-        "the leader is older than 0.4.0: a key that has been deleted or changed since is exported without its TTL",
-      );
+      const past = await listingOf(pastKeys, span);
+      warnOfOverdue(past, warn);
+      // This listing is exact, so it stands for both.
+      const listings = { firstListing: past, secondListing: past };
+      return new Lifetimes({ revisionBefore: asked, revision: asked, ...listings, tookMs: 0 });
     }
     const revisionAt = async (revision: number): Promise<number> =>
       (await client.getRange(span, { limit: 1, keysOnly: true, revision, timeoutMs })).revision;
-    const listIndex = (): Promise<Listing> =>
-      unlessTooOld<Listing>(listingOf(client.expiringKeys({ timeoutMs }), span), new Map());
+    const listIndex = (): Promise<Listing> => listingOf(client.expiringKeys({ timeoutMs }), span);
     const revisionBefore = await revisionAt(asked);
     const beganMs = performance.now();
     const firstListing = await listIndex();

@@ -2,7 +2,6 @@ import { compare, del, get, put, streamOfKey } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { toOperation, txn } from "@raftkv/client/internal";
 import { KV, STATUS, StatusError, Watch, leaseNumberOf } from "@raftkv/etcd";
-import { unlessTooOld } from "../export/chunks.js";
 import { BATCH_KEYS, KeyBatches } from "../export/key-batches.js";
 import type { KeyChange } from "../export/key-batches.js";
 import { isRefusal, quoted } from "../export/naming.js";
@@ -167,7 +166,7 @@ export class Fence {
   /** Throws a `Stop` unless the change was an expiry, or was made by this import, as in an earlier run. */
   async #requireHarmless(key: Buffer, revision: number): Promise<void> {
     const history = this.#client.history(key, { toRevision: revision, limit: 1, timeoutMs: RETRY_FOR_MS });
-    const [entry] = (await unlessTooOld(history, null))?.entries ?? [];
+    const [entry] = (await history).entries;
     const author = entry?.revision === revision ? entry.author : null;
     const isExpiry = author?.kind === "leaseExpiry" || author?.kind === "expiry";
     const isOwn = author?.client === this.#state.author;

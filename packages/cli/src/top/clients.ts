@@ -23,8 +23,6 @@ export interface ClientFigures {
   readonly clients: readonly ClientRates[];
   /** Who holds what, whether active or not, with the largest holder first. */
   readonly holders: readonly HolderRow[];
-  /** The members that run a version before 0.6.0, whose connections and watches `holders` lacks. */
-  readonly uncounted: readonly string[];
   readonly missing: readonly { readonly name: string; readonly reason: string }[];
 }
 
@@ -59,7 +57,6 @@ export function clientFiguresOf(before: readonly NodeSample[], now: readonly Nod
         bytesOutPerSecond: bytesOut / seconds,
       })),
     holders: holdersTogether([...holdersByMember.values()].flatMap((holders) => holders ?? [])),
-    uncounted: [...holdersByMember].flatMap(([name, holders]) => (holders === null ? name : [])),
     missing: now.flatMap(({ clients, row }) => {
       const name = row.name ?? row.endpoint;
       if (clients?.ok === false) return { name, reason: clients.reason };
@@ -74,10 +71,7 @@ function shownName(name: string | null): string {
   return name === null || name === "" ? "-" : visible(name);
 }
 
-export function clientLines(
-  { clients, holders, missing, uncounted }: ClientFigures,
-  size: ViewSize,
-): readonly string[] {
+export function clientLines({ clients, holders, missing }: ClientFigures, size: ViewSize): readonly string[] {
   const { columns, rows } = size;
   const cut = (name: string): string =>
     columns === Infinity || name.length <= NAME_WIDTH_MAX ? name : `${name.slice(0, NAME_WIDTH_MAX - 1)}…`;
@@ -95,12 +89,6 @@ export function clientLines(
     { head: "out/s", cell: ({ bytesOutPerSecond }) => shownSize(bytesOutPerSecond) },
   ];
   const notes = missing.map(({ name, reason }) => visible(`the clients of ${name} are missing: ${reason}`));
-  if (uncounted.length > 0)
-    notes.push(
-      visible(
-        `${uncounted.join(", ")} cannot count connections and watches before version 0.6.0, and until then no lease, session or stream gets an owner`,
-      ),
-    );
   const holderColumns: readonly Column<HolderRow>[] = [
     {
       head: "holder",

@@ -7,8 +7,6 @@ import type { NodeRow } from "../connect/node-table.js";
 import { throughOf } from "../connect/node-warnings.js";
 import { MetricsText } from "./metrics-text.js";
 
-const TOO_OLD = "it runs a version before 0.4.0, which counts no clients: upgrade it";
-
 export interface NodeSample {
   readonly row: NodeRow;
   /** The monotonic time at which the metrics arrived. */
@@ -93,8 +91,7 @@ export class Sampler {
   }
 }
 
-/** `holders` is null if the member is too old to count them. */
-export type ClientsProbe = Probe<readonly ClientLoad[]> & { readonly holders?: readonly HolderRow[] | null };
+export type ClientsProbe = Probe<readonly ClientLoad[]> & { readonly holders?: readonly HolderRow[] };
 
 export async function probeClients(row: NodeRow, question: Question): Promise<ClientsProbe> {
   if (row.status === null) return { ok: false, reason: row.reason ?? "it is down" };
@@ -102,10 +99,9 @@ export async function probeClients(row: NodeRow, question: Question): Promise<Cl
   const answer = await httpRequest(row.route, "/v1/clients", question);
   if (!answer.ok) return answer;
   const { body, status } = answer.value;
-  if (status !== 200)
-    return { ok: false, reason: status === 404 ? TOO_OLD : (probeReason(body) ?? `HTTP ${status}`) };
+  if (status !== 200) return { ok: false, reason: probeReason(body) ?? `HTTP ${status}` };
   try {
-    const { clients, holders = null } = JSON.parse(body) as { clients: unknown; holders?: HolderRow[] };
+    const { clients, holders = [] } = JSON.parse(body) as { clients: unknown; holders?: HolderRow[] };
     if (Array.isArray(clients)) return { ok: true, value: clients as ClientLoad[], holders };
   } catch {
     // A body that is not a JSON object is reported below.

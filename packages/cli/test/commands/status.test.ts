@@ -115,7 +115,7 @@ describe("raftkv status", () => {
     const { code, err } = await raftkv(["health", "--endpoints", node.endpoint]);
     expect([code, err]).to.deep.equal([
       0,
-      "n1 says: ALARM NOSPACE\nalarm of n1: n2 is ahead. Set the clock, and keep it right with NTP.\n",
+      "n1 says: ALARM NOSPACE\na clock is wrong: n2 is ahead. Set the clock, and keep it right with NTP.\n",
     ]);
   });
 

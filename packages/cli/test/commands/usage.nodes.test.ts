@@ -1,11 +1,10 @@
 import { expect } from "chai";
 import { etcdApi } from "@raftkv/etcd";
-import { closeWithTest, standIn, until } from "@raftkv/kit";
+import { standIn, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { clientFiguresOf, clientLines } from "../../dist/top/clients.js";
 import type { NodeSample } from "../../dist/top/sample.js";
 import { PATIENTLY, raftkv } from "../support/captured.js";
-import { answerJson, fakeNode, statusOf } from "../support/fake-node.js";
 
 const HOSTILE = "<b>\x1b[2J\n\u202e";
 /** Matches any control or format character except a newline. */
@@ -101,19 +100,6 @@ describe("raftkv top --clients", () => {
       (await fetch(`http://${cluster.endpoint(name)}/v1/clients`)).status;
     // A witness cannot check a login.
     expect([await statusAt("n1"), await statusAt("n3")]).to.deep.equal([401, 503]);
-  });
-
-  it("says that an older node counts no clients", async () => {
-    const old = closeWithTest(
-      await fakeNode(({ url }, response) =>
-        answerJson(response, url === "/v1/status" ? 200 : 404, statusOf()),
-      ),
-    );
-    const { code, out } = await run(old.endpoint, "top --clients --interval 1ms");
-    expect([code, out.split("\n")[0]]).to.deep.equal([
-      0,
-      "the clients of n1 are missing: it runs a version before 0.4.0, which counts no clients: upgrade it",
-    ]);
   });
 
   it("lists the holders of all members, and names a member that missed the interval's start", () => {

@@ -32,7 +32,7 @@ describe("a beginner's mistakes", () => {
   const clusters: LocalNodes[] = [];
 
   async function start(): Promise<string> {
-    const cluster = await startCluster({ nodes: 1, parts: { lendTo: etcdApi } });
+    const cluster = await startCluster({ nodes: 1, parts: { protocols: [etcdApi] } });
     clusters.push(cluster);
     return cluster.endpoint("n1");
   }

@@ -14,7 +14,7 @@ async function setUp() {
   let freeMib = DISK_MIB;
   const statfs = () => Promise.resolve({ bavail: freeMib, blocks: DISK_MIB, bsize: MIB });
   const settings = { walSegmentBytes: "64KiB", spaceCheckMs: 10 };
-  const cluster = await startCluster({ nodes: 1, settings, parts: { statfs, lendTo: etcdApi } });
+  const cluster = await startCluster({ nodes: 1, settings, parts: { statfs, protocols: [etcdApi] } });
   const client = await cluster.connect();
   const etcd = closeWithTest(new GrpcClient(`http://${cluster.endpoint("n1")}`));
   const start = (line: string): Command => new Command(line, { RAFTKV_ENDPOINTS: cluster.endpoint("n1") });

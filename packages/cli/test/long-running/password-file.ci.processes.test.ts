@@ -18,7 +18,7 @@ describe("a password file that is renewed while commands run", () => {
     const cluster = await startCluster({
       nodes: 1,
       settings: { passwordCost: 10, statusAccess: "login" },
-      parts: { lendTo: etcdApi },
+      parts: { protocols: [etcdApi] },
     });
     endpoint = cluster.endpoint("n1");
     file = join(temporaryDirectory(), "password");
@@ -72,7 +72,7 @@ describe("a password file that is renewed while commands run", () => {
   });
 
   it("is read again by top, and by an import that follows etcd", async () => {
-    const source = await startCluster({ nodes: 1, parts: { lendTo: etcdApi } });
+    const source = await startCluster({ nodes: 1, parts: { protocols: [etcdApi] } });
     const etcd = await source.connect();
     const start = (line: string): Program => new Program([...RAFTKV, ...line.split(" "), PATIENTLY], env());
     const top = start("top --json --interval 100ms");

@@ -20,9 +20,9 @@ describe("import --from-etcd", () => {
   let sourceCluster: LocalNodes;
 
   before(async () => {
-    sourceCluster = await startCluster({ nodes: 1, parts: { lendTo: etcdApi } });
+    sourceCluster = await startCluster({ nodes: 1, parts: { protocols: [etcdApi] } });
     source.endpoint = sourceCluster.endpoint("n1");
-    const targetCluster = await startCluster({ nodes: 1, parts: { lendTo: etcdApi } });
+    const targetCluster = await startCluster({ nodes: 1, parts: { protocols: [etcdApi] } });
     target.endpoint = targetCluster.endpoint("n1");
   });
   beforeEach(() => Promise.all([source.clear(), target.clear()]));

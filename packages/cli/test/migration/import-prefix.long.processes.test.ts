@@ -14,7 +14,7 @@ describe("import --from-etcd of a prefix", () => {
   let line = "";
 
   before(async () => {
-    const parts = { lendTo: etcdApi };
+    const parts = { protocols: [etcdApi] };
     const from = await startCluster({
       nodes: 1,
       parts,

@@ -46,10 +46,6 @@ class AppendCall extends WriteCall implements RecordsCall {
     return Op.append;
   }
 
-  get isOfVersion3(): boolean {
-    return true;
-  }
-
   get isBulk(): boolean {
     return this.#part.bytes.length > SMALL_BYTES;
   }

@@ -20,14 +20,6 @@ export interface Call {
   readonly isBulk?: boolean;
   /** True for a transaction that only compares a key's lease, as a lock's holder sends with each renewal (C23). */
   readonly isCheck?: boolean;
-  /** Whether the call needs protocol version 3 or later. */
-  readonly isOfVersion3?: boolean;
-  /** Whether the call needs protocol version 4 or later. */
-  readonly isOfVersion4?: boolean;
-  /** Whether the call needs protocol version 5 or later. */
-  readonly isOfVersion5?: boolean;
-  /** Whether the call needs protocol version 6 or later. */
-  readonly isOfVersion6?: boolean;
   /** Returns an error if the call exceeds the cluster's limits, or null. A call with such an error is not sent. */
   fault(limits: Limits): RaftKvError | null;
   /** @param predecessor the write of the session that must be applied before this one, or 0. */

@@ -6,33 +6,23 @@ import { rangeFault } from "./call.js";
 import type { Call } from "./call.js";
 import { fieldsOf, rareCall } from "./rare-calls.js";
 
-function pastCall(op: Op, range: KeyRange | null, isOfVersion6: boolean, toWire: Call["toWire"]): Call {
+function pastCall(op: Op, range: KeyRange | null, toWire: Call["toWire"]): Call {
   const call = rareCall(op, op === Op.undo, (id, ms) => toWire(id, ms, 0), fieldsOf);
-  return {
-    ...call,
-    isOfVersion5: true,
-    isOfVersion6,
-    fault: (limits) => (range === null ? null : rangeFault(range, limits)),
-  };
+  return { ...call, fault: (limits) => (range === null ? null : rangeFault(range, limits)) };
 }
 
 export function historyCall(query: HistoryQuery): Call {
-  return pastCall(Op.history, query.range, query.filter !== undefined, (id, ms) =>
-    historyRequest(id, ms, query),
-  );
+  return pastCall(Op.history, query.range, (id, ms) => historyRequest(id, ms, query));
 }
 
 export function revisionAtCall(timeMs: number): Call {
-  return pastCall(Op.revisionAt, null, false, (id, ms) => revisionAtRequest(id, ms, timeMs));
+  return pastCall(Op.revisionAt, null, (id, ms) => revisionAtRequest(id, ms, timeMs));
 }
 
 export function undoCheckCall(query: UndoQuery): Call {
-  return pastCall(Op.undoCheck, query.range, query.runs !== undefined, (id, ms) =>
-    undoCheckRequest(id, ms, query),
-  );
+  return pastCall(Op.undoCheck, query.range, (id, ms) => undoCheckRequest(id, ms, query));
 }
 
 export function undoCall(undo: Undo): Call {
-  const hasRuns = undo.changes.some(({ last }) => last !== undefined);
-  return pastCall(Op.undo, null, hasRuns, (id, ms) => undoRequest(id, ms, undo));
+  return pastCall(Op.undo, null, (id, ms) => undoRequest(id, ms, undo));
 }

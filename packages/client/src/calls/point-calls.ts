@@ -45,10 +45,6 @@ export class PutCall extends WriteCall implements Call {
     return Op.put;
   }
 
-  get isOfVersion3(): boolean {
-    return this.#extra !== undefined;
-  }
-
   get isBulk(): boolean {
     return this.#key.length + this.#value.length > SMALL_BYTES;
   }
@@ -136,10 +132,6 @@ export class IncrementCall extends WriteCall implements Call {
 
   get op(): typeof Op.increment {
     return Op.increment;
-  }
-
-  get isOfVersion3(): boolean {
-    return true;
   }
 
   fault(limits: Limits): RaftKvError | null {

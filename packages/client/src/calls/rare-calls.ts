@@ -105,7 +105,6 @@ export function timeToLiveCall(key: Uint8Array): Call {
     route: "write",
     isWrite: false,
     isIdempotent: false,
-    isOfVersion4: true,
     fault: (limits) => bytesFault(key, null, limits),
     toWire: (id, deadlineMs) => keyTimeToLiveRequest(id, deadlineMs, key),
     resultOf(reply) {
@@ -120,7 +119,6 @@ export function usageCall(prefix: Uint8Array | null, exact: boolean): Call {
   const result = (reply: Answer): unknown => (reply.op === Op.usage ? reply.report : undefined);
   return {
     ...rareCall(Op.usage, false, (id, ms) => usageRequest(id, ms, prefix, exact), result),
-    isOfVersion5: true,
     fault: (limits) => (prefix === null ? null : bytesFault(prefix, null, limits)),
   };
 }

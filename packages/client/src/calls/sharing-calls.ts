@@ -1,5 +1,5 @@
-// The requests about quotas and the owners of leases, which need protocol version 7.
-import { Op, RaftKvError } from "@raftkv/protocol";
+// The requests about quotas and the owners of leases.
+import { Op } from "@raftkv/protocol";
 import type { LeaseInfo } from "@raftkv/protocol";
 import { quotaChangeRequest } from "@raftkv/protocol/internal";
 import type { ListOp, ListPage, OwnedLeases, QuotaChange } from "@raftkv/protocol/internal";
@@ -8,10 +8,6 @@ import type { Call } from "./call.js";
 import { fieldsOf, leaseListCall, rareCall } from "./rare-calls.js";
 
 export type Submit = (call: Call, options: RequestOptions) => Promise<unknown>;
-
-export function needsVersion7({ op }: Call): boolean {
-  return op === Op.quotaChange || op === Op.quotaList || op === Op.leaseOwners;
-}
 
 export function quotaChangeCall(change: QuotaChange): Call {
   return rareCall(Op.quotaChange, true, (id, ms) => quotaChangeRequest(id, ms, change), fieldsOf);
@@ -31,14 +27,11 @@ export async function allRows<Row>(submit: Submit, op: ListOp, options: RequestO
   return pages.flat();
 }
 
-/** The owners are asked for separately, so that an older node still lists the leases. */
+/** Lists the leases with their owners, which take a request of their own. */
 export async function listLeases(submit: Submit, options: RequestOptions): Promise<readonly LeaseInfo[]> {
   const leases = (await submit(leaseListCall(), options)) as readonly LeaseInfo[];
   if (leases.length === 0) return leases;
-  const rows = await allRows<OwnedLeases>(submit, Op.leaseOwners, options).catch((error: unknown) => {
-    if (error instanceof RaftKvError && error.code === "NOT_UPGRADED") return [];
-    throw error;
-  });
+  const rows = await allRows<OwnedLeases>(submit, Op.leaseOwners, options);
   const owners = new Map(rows.flatMap(({ leases: ids, owner }) => ids.map((id) => [id, owner] as const)));
   return leases.map((info) => {
     const owner = owners.get(info.lease);

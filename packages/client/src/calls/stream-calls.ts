@@ -27,7 +27,6 @@ class ReplyCall implements Call {
   readonly route: Route;
   readonly isWrite: boolean;
   readonly isIdempotent = false;
-  readonly isOfVersion3 = true;
   readonly toWire: (id: number, deadlineMs: number) => WireRequest;
   readonly #key: Uint8Array;
 
@@ -78,9 +77,8 @@ export function expiryListCall(after: Uint8Array | null): Call {
 
 /** Lists the keys of a range that had a TTL at `revision`. On the wire, `true` stands for a range without an end. */
 export function pastExpiryCall(range: KeyRange, revision: number): Call {
-  const call = new ReplyCall(Op.expiryList, "write", NO_KEY, (id, ms) => [
+  return new ReplyCall(Op.expiryList, "write", NO_KEY, (id, ms) => [
     ...expiryListRequest(id, ms, null),
     [range.start, range.end ?? true, revision],
   ]);
-  return Object.assign(call, { isOfVersion5: true });
 }

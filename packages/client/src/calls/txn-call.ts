@@ -3,7 +3,6 @@ import {
   RaftKvError,
   TXN_DEPTH_MAX,
   isReadOnly,
-  needsVersion3,
   requestBytes,
   requestWeight,
   txnRequest,
@@ -24,9 +23,8 @@ export function txnCall(transaction: Transaction): Call {
 /** A transaction or an appender's batch. It resolves with a `TxnResult`. */
 export class TxnCall extends WriteCall implements Call {
   readonly #transaction: Transaction;
-  /** `fault` sets these two fields, and always runs before the call is sent. */
+  /** `fault` sets this field, and always runs before the call is sent. */
   isBulk = false;
-  isOfVersion3 = false;
 
   constructor(txn: Transaction) {
     super();
@@ -49,7 +47,6 @@ export class TxnCall extends WriteCall implements Call {
     const wire = sizedWire(this);
     const bytes = requestBytes(wire);
     this.isBulk = bytes > SMALL_BYTES;
-    this.isOfVersion3 = needsVersion3(wire);
     return txnSizeFault(wire, bytes, limits);
   }
 

@@ -18,7 +18,7 @@ export interface HistoryOptions extends RequestOptions {
   readonly deleted?: boolean | undefined;
   /** Lists only the changes by this user, client name or address. */
   readonly by?: string | undefined;
-  /** Leaves out the keys of queues, locks and elections. A node of 0.4.0 lists them all the same. */
+  /** Leaves out the keys of queues, locks and elections. */
   readonly fold?: boolean | undefined;
 }
 

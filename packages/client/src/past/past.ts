@@ -160,13 +160,7 @@ export async function history(
   const filter = { by: authorOf(options), isFolded: toSwitch("fold", options.fold) };
   const read = (query: HistoryQuery) => context.submit(historyCall(query), options) as Promise<HistoryPage>;
   const { floor, revisions, ...foldingFlag } = await readHistory(
-    (query) => {
-      // A node of 0.4.0 cannot filter. The history is still right without folding, but not without `by`.
-      if (filter.by !== null) return read({ ...query, filter });
-      return filter.isFolded
-        ? read({ ...query, filter }).catch(onNotUpgraded(() => read(query)))
-        : read(query);
-    },
+    (query) => read(filter.by !== null || filter.isFolded ? { ...query, filter } : query),
     // The one revision beyond the limit shows whether there are more.
     { range, fromRevision, toRevision, limit: limit + 1, isDeleted },
   );
@@ -275,14 +269,6 @@ function authorOf({ by }: { readonly by?: string | undefined }): string | null {
   return by === undefined ? null : toText("by", by);
 }
 
-/** Returns an error handler that falls back to `ask`, a simpler request, if the node is too old (0.4.0). */
-function onNotUpgraded<Page>(ask: () => Promise<Page>): (error: unknown) => Promise<Page> {
-  return (error) => {
-    if (error instanceof RaftKvError && error.code === "NOT_UPGRADED") return ask();
-    throw error;
-  };
-}
-
 /** Converts `since` and `until` into revisions, where 0 means no bound. `since` is moved back by `earlierMs`. */
 async function periodOf(
   context: PastContext,
@@ -318,12 +304,7 @@ async function takeBack(
   const onProgress = toCallback("onProgress", options.onProgress);
   const check = (page: UndoQuery) => context.submit(undoCheckCall(page), options) as Promise<UndoPage>;
   const source: UndoSource = {
-    check(page) {
-      if (page.revision === BY_PERIOD) return check(page);
-      // A node of 0.4.0 does not know `runs`. The undo of a single revision can do without them.
-      const { runs: _, ...withoutRuns } = page;
-      return check(page).catch(onNotUpgraded(() => check(withoutRuns)));
-    },
+    check,
     write: (step) => context.submit(undoCall(step), options) as Promise<UndoOutcome>,
     limits: () => context.limits() ?? DEFAULT_LIMITS,
   };

@@ -1,6 +1,5 @@
 // The administrative changes to a queue: pause, retry, promote, remove and purge. A job's "entry" is its key under
 // `due`, and a "plain" name is an entry's name before a priority or mark is added. layout.ts describes all keys.
-import { RaftKvError } from "@raftkv/protocol";
 import type { Compare } from "@raftkv/protocol";
 import type { KeyValue } from "../model/key-value.js";
 import { compare, del, get, put } from "../model/operations.js";
@@ -30,16 +29,9 @@ const PAGE = 128;
 /** The TTL of the key that blocks a job during its promotion. An interrupted promotion delays the job this long. */
 const BLOCK_TTL = { ttlSeconds: 30 };
 
-/** Pauses the queue. It fails if a worker of 0.3.0 is running, which would silently ignore the pause (C18). */
 export async function pauseQueue(context: QueueContext, options: RequestOptions): Promise<void> {
-  const { isPaused, outdatedWorkers } = await Claims.read(context, options);
-  if (outdatedWorkers > 0) throw pauseIgnored(outdatedWorkers);
+  const { isPaused } = await Claims.read(context, options);
   if (!isPaused) await context.client.put(context.layout.paused, "", options);
-}
-
-export function pauseIgnored(workers: number): RaftKvError {
-  const message = `workers of 0.3.0 ignore a pause, and the queue has ${workers} of them: upgrade or stop them`;
-  return new RaftKvError("NOT_UPGRADED", message);
 }
 
 export async function deleteKey({ client }: QueueContext, key: string, options: RequestOptions) {

@@ -61,11 +61,6 @@ export class Claims {
     return this.#liveEpochs.size;
   }
 
-  /** The number of workers that know nothing of a pause. */
-  get outdatedWorkers(): number {
-    return [...this.#liveEpochs.values()].filter((worker) => worker === "").length;
-  }
-
   workerOf(epoch: string): string | null {
     return this.#liveEpochs.get(epoch) || null;
   }

@@ -39,8 +39,6 @@ export interface QueueStatus extends QueueCounts {
   /** The time for which the oldest waiting job has been due, or 0 if none is waiting. */
   readonly oldestWaitingMs: number;
   readonly workers: number;
-  /** The number of those workers that run 0.3.0, and so ignore a pause and a rate. */
-  readonly outdatedWorkers: number;
   /** This is present while jobs wait and every worker's rate is used up. `untilMs` is the Unix time of the next window. */
   readonly heldByRate?: { readonly max: number; readonly perMs: number; readonly untilMs: number };
 }
@@ -142,9 +140,9 @@ export async function readStatus(
       firstReadyAtMs(reader, claims, [start + dueText(1), start + dueText(nowMs + 1)], atRevision),
     ]),
   ]);
-  const { isPaused: paused, outdatedWorkers, workers } = claims;
+  const { isPaused: paused, workers } = claims;
   const oldestWaitingMs = Math.max(0, nowMs - Math.min(...readyAtMs));
-  const status = { ...counts, done, paused, oldestWaitingMs, workers, outdatedWorkers };
+  const status = { ...counts, done, paused, oldestWaitingMs, workers };
   const heldByRate =
     counts.waiting === 0 ? undefined : await exhaustedRate(reader, workers, nowMs, atRevision);
   return heldByRate === undefined ? status : { ...status, heldByRate };

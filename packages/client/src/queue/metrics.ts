@@ -17,7 +17,6 @@ const GAUGES: readonly (readonly [name: string, help: string, samples: (of: Queu
   ],
   ["paused", "1 while the queue is paused.", (of) => [["", Number(of.paused)]]],
   ["workers", "Workers whose lease is alive.", (of) => [["", of.workers]]],
-  ["outdated_workers", "Workers of 0.3.0, which ignore a pause.", (of) => [["", of.outdatedWorkers]]],
 ];
 
 /**

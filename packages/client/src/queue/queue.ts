@@ -208,7 +208,7 @@ export class Queue<Input = unknown, Output = Input> {
 
   /**
    * Keeps all workers from beginning jobs until `resume`. Running jobs go on, and jobs can still be added (C18).
-   * @throws {RaftKvError} NOT_UPGRADED if the queue has a worker of 0.3.0, and the errors of `put`.
+   * @throws {RaftKvError} the errors of `put`.
    */
   async pause(options: RequestOptions = NO_OPTIONS): Promise<void> {
     await pauseQueue(this.#context, checkedRequestOptions("pause", options));

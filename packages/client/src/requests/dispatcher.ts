@@ -43,8 +43,6 @@ const UNPACED_OPS: ReadonlySet<Op> = new Set([
 
 /** The client repeats these operations by itself. */
 const REPEATED_OPS: ReadonlySet<Op> = new Set([Op.leaseKeepAlive, Op.sessionKeepAlive, Op.watch]);
-/** Nodes of 0.6.0 name no delay with a quota. Only a write can meet one that does not pass. */
-const OLD_QUOTA_RETRY_MS = 1_000;
 /** A long-lived call waits this long for a reply on a live connection. A silent connection is dropped much sooner. */
 const PATIENCE_MS = 300_000;
 
@@ -277,12 +275,9 @@ export class Dispatcher implements SessionTransport {
       return;
     }
     switch (decision.kind) {
-      case "give up": {
-        const isPassing = reply.code === "QUOTA_EXCEEDED" && !call.isWrite;
-        const retryAfterMs = reply.retryAfterMs ?? (isPassing ? OLD_QUOTA_RETRY_MS : null);
-        this.#fail(request, refusalError({ ...reply, retryAfterMs }, connection.address));
+      case "give up":
+        this.#fail(request, refusalError(reply, connection.address));
         break;
-      }
       case "unknown":
         this.#fail(request, unknownOutcome("no answer came", refusalError(reply, connection.address)));
         break;

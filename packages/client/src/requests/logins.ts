@@ -16,12 +16,6 @@ const RETRY_MS = { first: 50, last: 1_000 };
 const TICKET_WAIT_MS = 1_000;
 /** Bounds on the delay before a ticket is renewed, whatever TTL the node reports (C6). */
 const RENEW_MS = { soonest: 50, latest: 3_600_000 };
-/**
- * A connection with a client certificate starts out as the certificate's user. From this protocol version on, a node
- * drops ("disowns") that user as soon as a login for another user begins. An older node keeps it if the login fails, so
- * the client closes such a connection rather than act as the wrong user (A5).
- */
-const VERSION_OF_DISOWNING = 5;
 
 /**
  * A wrong password costs the node a hash, and delays the logins of all users (A7). A refused one is therefore held back
@@ -34,9 +28,7 @@ const ASK_AGAIN_MS = { first: 250, last: 5_000 };
 /** A function that cancels a timer. */
 type Timer = () => void;
 
-export type LoginConnection = Pick<Connection, "address" | "fail" | "hasCertificate" | "logIn"> & {
-  readonly welcome: { readonly version: number } | null;
-};
+export type LoginConnection = Pick<Connection, "address" | "fail" | "logIn">;
 
 export interface LoginsOwner {
   /** Whether a connection may present a certificate. */
@@ -107,7 +99,7 @@ export class Logins {
     const login = this.#prove(connection, isRenewal, insists)
       .then(
         () => (this.failure = this.#refused = null),
-        (error: RaftKvError) => this.#loginFailed(connection, error),
+        (error: RaftKvError) => this.#loginFailed(error),
       )
       .finally(() => {
         this.#cancelTimer(deadlineTimer);
@@ -122,29 +114,15 @@ export class Logins {
     for (const timer of this.#timers) this.#cancelTimer(timer);
   }
 
-  /** Resolves with the error if it is permanent. A connection that may now act as another user is closed (A5). */
-  async #loginFailed(connection: LoginConnection, error: RaftKvError): Promise<RaftKvError | null> {
+  /** Returns the error if it is permanent. */
+  #loginFailed(error: RaftKvError): RaftKvError | null {
     if (!error.retryable) this.failure = error;
-    if (this.#keepsCertificateUser(connection) && (await this.#mayBeAnotherUser(connection)))
-      connection.fail(new RaftKvError("UNAVAILABLE", `the login failed: ${error.message}`));
     if (error.retryable) return null;
     const { cause, code, limit, message } = error;
     const mayPass =
       code === "QUOTA_EXCEEDED" || (code === "LOGIN_FAILED" && this.#credentials.mayChange === true);
     const retryAfterMs = error.retryAfterMs ?? backoffMs(this.#refused?.times ?? 2, ASK_AGAIN_MS);
     return mayPass ? new RaftKvError(code, message, { cause, limit, retryAfterMs }) : error;
-  }
-
-  /** Returns whether the node would run requests as the certificate's user after a failed login. */
-  #keepsCertificateUser({ welcome }: LoginConnection): boolean {
-    return this.#owner.hasTls === true && (welcome?.version ?? Infinity) < VERSION_OF_DISOWNING;
-  }
-
-  /** Returns whether the node may treat the connection as a user other than the configured one. */
-  async #mayBeAnotherUser(connection: LoginConnection): Promise<boolean> {
-    const reply = await this.#sendProof(connection, { kind: "connection" }).catch(() => null);
-    // A certificate that names nobody now may name a user once the node has applied more of its log.
-    return reply?.user === null ? connection.hasCertificate : reply?.user !== this.#credentials.user;
   }
 
   /** Tries the cheapest proof first: the connection's existing login, then the ticket, then the password. */
@@ -203,7 +181,7 @@ export class Logins {
       const { enabled, ticket, user } = await this.#sendProof(connection, proof);
       // A node that has just started may not know any users yet, and then reports that authentication is off. The
       // ticket counts as accepted in that case, so that the password is not sent needlessly.
-      if (!enabled && proof.kind === "ticket" && !this.#keepsCertificateUser(connection)) return true;
+      if (!enabled && proof.kind === "ticket") return true;
       return user === this.#credentials.user && (ticket !== null || proof.kind === "ticket");
     } catch (error) {
       if (willPass(error)) throw error;

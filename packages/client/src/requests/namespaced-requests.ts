@@ -60,22 +60,6 @@ class NamespacedCall implements Call {
     return this.#call.isOutsideSessions === true;
   }
 
-  get isOfVersion3(): boolean {
-    return this.#call.isOfVersion3 === true;
-  }
-
-  get isOfVersion4(): boolean {
-    return this.#call.isOfVersion4 === true;
-  }
-
-  get isOfVersion5(): boolean {
-    return this.#call.isOfVersion5 === true;
-  }
-
-  get isOfVersion6(): boolean {
-    return this.#call.isOfVersion6 === true;
-  }
-
   get isCheck(): boolean {
     return this.#call.isCheck === true;
   }

@@ -1,7 +1,6 @@
 // Builds the errors of failed requests. A write that may have been applied always gets OUTCOME_UNKNOWN (C1).
 import { RaftKvError } from "@raftkv/protocol";
 import type { ErrorCode } from "@raftkv/protocol";
-import { needsVersion7 } from "../calls/sharing-calls.js";
 import type { LeaderFinder, Route } from "../transport/leader-finder.js";
 import { refusalError } from "./pending-request.js";
 import type { PendingRequest } from "./pending-request.js";
@@ -23,19 +22,6 @@ export function unavailable(finder: Pick<LeaderFinder, "reports">, timeoutMs: nu
 export function unknownOutcome(what: string, cause?: unknown): RaftKvError {
   const message = `${what} after the write was sent: it may have been carried out, or may yet be`;
   return new RaftKvError("OUTCOME_UNKNOWN", message, { cause });
-}
-
-/**
- * Returns the error for a request that the node's version does not support. If the request was sent before and its
- * reply was lost, a newer node may have applied it, so the outcome is unknown (C1).
- */
-export function notUpgraded({ call, hasLostReply }: PendingRequest, address: string): RaftKvError {
-  const lacks =
-    call.isOfVersion5 === true ? "history, times and undo" : "streams, counters, times to live and users";
-  const lacksBefore7 = call.isOfVersion6 === true ? "revert, and history by author" : lacks;
-  const message = `${address} is too old for ${needsVersion7(call) ? "quotas" : lacksBefore7}: upgrade every member`;
-  const error = new RaftKvError("NOT_UPGRADED", message);
-  return hasLostReply ? unknownOutcome("an older node took over", error) : error;
 }
 
 export function closedError(): RaftKvError {

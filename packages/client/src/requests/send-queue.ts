@@ -1,11 +1,9 @@
-import { Op, RaftKvError, VERSION_OF_KEY_TTL, VERSION_OF_STREAMS } from "@raftkv/protocol";
+import { Op, RaftKvError } from "@raftkv/protocol";
 import type { Reply } from "@raftkv/protocol";
 import { performance, setImmediate } from "@raftkv/base/timers";
-import { needsVersion7 } from "../calls/sharing-calls.js";
 import { brokenError } from "./chain.js";
 import type { Connection } from "../transport/connection.js";
 import type { LeaderFinder, Route } from "../transport/leader-finder.js";
-import { notUpgraded } from "./outcome.js";
 import type { PendingRequest } from "./pending-request.js";
 import type { SessionKeeper } from "./session-keeper.js";
 import type { Session } from "./session.js";
@@ -131,10 +129,6 @@ export class SendQueue {
         this.#waiting.push(request);
         continue;
       }
-      if (isTooOld(connection, request.call)) {
-        this.#fail(request, notUpgraded(request, connection.address));
-        continue;
-      }
       // The id 0 means that the request has none yet. A resent write keeps its id, by which the session recognizes it.
       if (request.id === 0 && !this.#assignId(request, now)) continue;
       if (op === Op.range) rangeReadCounts.set(connection, rangesOf(connection) + 1);
@@ -195,21 +189,6 @@ export class SendQueue {
     connection.fail(new RaftKvError("UNAVAILABLE", "the node is closing the connection"));
     return null;
   }
-}
-
-/** The first protocol version that lists the expiring keys of a past revision. */
-const VERSION_OF_PAST_EXPIRY = 5;
-const VERSION_OF_REVERT = 6;
-const VERSION_OF_QUOTAS = 7;
-
-/** Whether the node's protocol version is too old for the call, so that it would disconnect or ignore new fields. */
-function isTooOld({ welcome }: Connection, call: PendingRequest["call"]): boolean {
-  if (welcome === null || welcome.version >= VERSION_OF_QUOTAS) return false;
-  if (needsVersion7(call)) return true;
-  if (call.isOfVersion6 === true) return welcome.version < VERSION_OF_REVERT;
-  if (call.isOfVersion5 === true) return welcome.version < VERSION_OF_PAST_EXPIRY;
-  if (call.isOfVersion4 === true) return welcome.version < VERSION_OF_KEY_TTL;
-  return welcome.version < VERSION_OF_STREAMS && call.isOfVersion3 === true;
 }
 
 function rangeReadsInFlight({ inFlight }: Connection): number {

@@ -1,12 +1,10 @@
 import type { Socket } from "node:net";
-import type { TLSSocket } from "node:tls";
 import {
   ByNumber,
   PROTOCOL_VERSION_MAX,
   PROTOCOL_VERSION_MIN,
   ProtocolError,
   RaftKvError,
-  VERSION_OF_STREAMS,
   decodeHelloAnswer,
   decodeNodeFrame,
   encodeHello,
@@ -169,13 +167,6 @@ export class Connection {
     return this.askAgainAt === 0;
   }
 
-  /** Whether the client has a TLS certificate on this connection. It is true if the runtime cannot tell. */
-  get hasCertificate(): boolean {
-    const certificate = (this.#stream as Partial<TLSSocket> | null)?.getCertificate?.();
-    // Node.js returns an empty object if there is no certificate.
-    return !certificate || "raw" in certificate;
-  }
-
   /** The count also grows while a large reply is still arriving. */
   get bytesRead(): number {
     return this.#stream?.bytesRead ?? 0;
@@ -221,19 +212,11 @@ export class Connection {
 
   /** Sends a login, even before the connection is open. Resolves with the reply, or null if the connection closes. */
   logIn(id: number, request: WireRequest): Promise<Reply | null> {
-    if (this.#ended || !this.supportsLogin) return Promise.resolve(null);
+    if (this.#ended || this.welcome === null) return Promise.resolve(null);
     return new Promise((resolve) => {
       this.#pendingLogin = { id, resolve };
       this.#sendFrame([request], null);
     });
-  }
-
-  /**
-   * Whether the node supports logins. An older node has no users, and would close the connection on a login. Logins
-   * came in the same protocol version as streams.
-   */
-  get supportsLogin(): boolean {
-    return this.welcome !== null && this.welcome.version >= VERSION_OF_STREAMS;
   }
 
   /** Whether the socket still accepts frames. A closing socket would drop them silently. */
@@ -428,7 +411,7 @@ export class Connection {
       },
     });
     const { logIn } = this.#requester;
-    const needsLogin = logIn !== null && this.supportsLogin && welcome.tookTicket !== true;
+    const needsLogin = logIn !== null && welcome.tookTicket !== true;
     if (needsLogin) void this.#openAfterLogin(logIn(this), welcome);
     else this.#topology.opened(this, welcome);
   }

@@ -94,8 +94,6 @@ export function refusedUpgrade(answer: HttpAnswer, isRelayed: boolean): RaftKvEr
   if (statusCode === 503) return new TooManyClientsError();
   if (statusCode === 410 || (isRelayed && statusCode === 502))
     return new RaftKvError("UNAVAILABLE", answer.statusMessage ?? "");
-  if (isRelayed && statusCode === 421)
-    return new RaftKvError("UNAVAILABLE", "the leader is too old to serve relayed clients: upgrade it");
   const why =
     statusCode === 421
       ? "this is the node's peer address: use its client address"

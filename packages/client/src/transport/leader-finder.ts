@@ -1,4 +1,4 @@
-import { RaftKvError, VERSION_OF_RELAYS } from "@raftkv/protocol";
+import { RaftKvError } from "@raftkv/protocol";
 import type {
   EndpointReport,
   ErrorReply,
@@ -177,10 +177,7 @@ export class LeaderFinder implements ConnectionPoolOwner {
     }
     this.#adoptHint(welcome.leader, connection);
     if (connection.isRelayed && welcome.nodeName !== this.#leader?.name) {
-      // An older node ignores the request for a relay, and answers the hello itself.
-      const why =
-        welcome.version < VERSION_OF_RELAYS ? "is too old to relay: upgrade it" : "is not the leader";
-      connection.fail(new RaftKvError("UNAVAILABLE", `node ${welcome.nodeName} ${why}`));
+      connection.fail(new RaftKvError("UNAVAILABLE", `node ${welcome.nodeName} is not the leader`));
       return;
     }
     this.#leaveLeaderless();

@@ -27,9 +27,9 @@ function proofIn(request: WireRequest): string {
 }
 
 /** Returns a fake connection whose node answers each login with `replyTo`. */
-function connectionTo(replyTo: (proof: string) => Reply, fields = {}): LoginConnection {
+function connectionTo(replyTo: (proof: string) => Reply): LoginConnection {
   const logIn = async (_id: number, request: WireRequest) => replyTo(proofIn(request));
-  return { address: "n1:1", welcome: null, hasCertificate: false, fail() {}, logIn, ...fields };
+  return { address: "n1:1", fail() {}, logIn };
 }
 
 describe("Logins", () => {
@@ -55,37 +55,6 @@ describe("Logins", () => {
     await logins.logIn(connectionTo(busyNode));
     expect(proofs).to.deep.equal(["password of ann", "ticket A", "connection", "connection", "ticket B"]);
   });
-
-  // Before protocol version 5, a node keeps the certificate's user after a failed login. The client must then end the
-  // connection if that user may be somebody other than ann.
-  for (const { version, hasCertificate, user, fate } of [
-    { version: 4, hasCertificate: true, user: "root", fate: "ends" },
-    { version: 4, hasCertificate: true, user: "ann", fate: "keeps" },
-    { version: 4, hasCertificate: false, user: null, fate: "keeps" },
-    // The node may map this certificate to a user later.
-    { version: 4, hasCertificate: true, user: null, fate: "ends" },
-    { version: 5, hasCertificate: true, user: "root", fate: "keeps" },
-  ]) {
-    const certified = user ?? (hasCertificate ? "a later user" : "nobody");
-    it(`A5: a failed login ${fate} a connection of version ${version} with the certificate of ${certified}`, async () => {
-      for (const { code, retryable } of [
-        { code: "UNAVAILABLE", retryable: true },
-        { code: "LOGIN_FAILED", retryable: false },
-      ] as const) {
-        const refusal = refusalWith(code);
-        const presentUser = { ...LOGIN, user, ticket: null, ttlMs: 0 };
-        const ends: Error[] = [];
-        const connection = connectionTo((proof) => (proof === "password of ann" ? refusal : presentUser), {
-          hasCertificate,
-          welcome: { version },
-          fail: (error: Error) => ends.push(error),
-        });
-        const error = await newLogins({ hasTls: true }).logIn(connection);
-        expect(error?.code).to.equal(retryable ? undefined : code);
-        expect(ends).to.have.length(fate === "ends" ? 1 : 0);
-      }
-    });
-  }
 
   // The client sends an empty password, because the attempt makes the node drop the certificate's user.
   it("names its user to the node over TLS even if it cannot get the password (A5)", async () => {

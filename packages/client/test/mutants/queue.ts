@@ -41,10 +41,6 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     "this.#isPaused || this.#deadline !== null",
     "this.#deadline !== null",
   ]),
-  ofOrder("changes")("C18", "a pause is accepted beside one worker of 0.3.0", [
-    "outdatedWorkers > 0",
-    "outdatedWorkers > 1",
-  ]),
   ofAttempts("worker/worker")("C18", "the end of the grace counts an attempt", [
     "isFailure: false",
     "isFailure: true",

@@ -6,14 +6,6 @@ import { TIMING_MUTANTS } from "./timing.js";
 /** Errors that show only with two of something: batches, leases, watches, waiters, sessions or endpoints. */
 export const MUTANTS: readonly Mutant[] = [
   {
-    rule: "A5",
-    says: "a failed login at a node of 0.3.0 leaves the certificate's user",
-    file: "requests/logins.ts",
-    original: "VERSION_OF_DISOWNING = 5",
-    replacement: "VERSION_OF_DISOWNING = 4",
-    tests: ["auth/tickets"],
-  },
-  {
     rule: "F3",
     says: "a batch that failed counts as answered while others are behind it",
     file: "requests/chain.ts",
@@ -285,14 +277,6 @@ export const MUTANTS: readonly Mutant[] = [
     original: "sum + count, matchSeq)",
     replacement: "sum + 0 * count, matchSeq)",
     tests: ["stream/stream"],
-  },
-  {
-    rule: "C1",
-    says: "a node of an older version is sent what it does not know",
-    file: "requests/send-queue.ts",
-    original: "welcome.version < VERSION_OF_STREAMS",
-    replacement: "welcome.version > VERSION_OF_STREAMS",
-    tests: ["stream/older-node"],
   },
   {
     rule: "F3",

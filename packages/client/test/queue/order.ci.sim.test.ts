@@ -2,11 +2,11 @@
 // `onOneNode` runs a test with the queue `jobs` on a simulated node. `reaches(jobs, counts)` waits until the queue has
 // those counts, and without counts until it is empty. `QUIET` silences a worker's errors, and the handler `forEver`
 // never returns.
-import type { Client, RaftKvError } from "@raftkv/client";
+import type { Client } from "@raftkv/client";
 import { until } from "@raftkv/kit";
 import { pause as letTimePass, simulate } from "@raftkv/kit/sim";
 import { expect } from "chai";
-import { LONG, QUIET, all, codeOf, forEver, onOneNode, reaches, storedKeys } from "./scene.js";
+import { LONG, QUIET, all, forEver, onOneNode, reaches, storedKeys } from "./scene.js";
 
 const ROOT = "queues/jobs/v1/";
 /** Each job that is waiting or running is stored in one key under this prefix, its "entry". */
@@ -19,9 +19,6 @@ const PERMIT_COUNTERS = `${ROOT}rate/`;
 function isSeenByOldWorker(key: string): boolean {
   return /^due\/\d{15}-[0-9a-z]{12}-[0-9a-f]{16}$/.test(key) || key.startsWith("claim/");
 }
-
-/** Every worker announces itself with a key, which a worker of 0.3.0 leaves empty. */
-const oldWorkerKey = (name: string): string => `${ROOT}claimer/${name}`;
 
 /** Stores a job that is due, and has lost the first of its two attempts to a crash of its worker. */
 async function addCrashedJob(client: Client): Promise<void> {
@@ -206,24 +203,6 @@ describe("Queue.pause (C18)", () => {
       await jobs.resume();
       await reaches(jobs);
       expect(attempts, "it runs as attempt 1").to.deep.equal([1]);
-    }),
-  );
-
-  it(
-    "is refused beside a worker of 0.3.0, and one that starts later is reported",
-    onOneNode(async ({ client, jobs }) => {
-      const reports: string[] = [];
-      jobs.work(() => {}, { onError: (error) => reports.push((error as RaftKvError).code) });
-      await client.put(oldWorkerKey("old"), "");
-      expect(await codeOf(() => jobs.pause())).to.equal("NOT_UPGRADED");
-
-      await client.delete(oldWorkerKey("old"));
-      await jobs.pause();
-      await client.put(oldWorkerKey("later"), "");
-      await jobs.add(1);
-      await letTimePass(1_000);
-      expect(reports).to.deep.equal(["NOT_UPGRADED"]);
-      expect(await jobs.status()).to.include({ paused: true, workers: 2, outdatedWorkers: 1 });
     }),
   );
 });

@@ -72,7 +72,7 @@ describe("inspecting and managing a Queue", () => {
 
       const { oldestWaitingMs, ...status } = await jobs.status();
       const counts = { waiting: 2, delayed: 2, active: 1, dead: 1, done: 1 };
-      expect(status).to.deep.equal({ ...counts, paused: false, workers: 1, outdatedWorkers: 0 });
+      expect(status).to.deep.equal({ ...counts, paused: false, workers: 1 });
       expect(oldestWaitingMs).to.be.within(19_900, 22_000);
     }),
   );

@@ -28,7 +28,6 @@ function recordingConnection(sentIds: number[]): Connection {
   const inFlight = new ByNumber<PendingRequest>();
   const connection: Connection = standIn({
     inFlight,
-    welcome: { version: 6 },
     isOpen: true,
     isWritable: true,
     flush() {},

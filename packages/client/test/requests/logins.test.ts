@@ -22,11 +22,9 @@ const REFUSED = refusalWith("LOGIN_FAILED");
 const UNAVAILABLE = refusalWith("UNAVAILABLE");
 
 /** Returns a fake connection that gives the replies in turn, and is lost once they have run out. */
-function connectionAnswering(replies: Reply[], { version = 5, hasCertificate = false } = {}) {
+function connectionAnswering(replies: Reply[]) {
   return {
     address: "n1:1",
-    welcome: { version },
-    hasCertificate,
     hasFailed: false,
     /** The ticket or password of each proof, or "connection" for a proof without a secret. */
     proofs: [] as string[],
@@ -141,14 +139,6 @@ describe("Logins", () => {
     const login = track(logins.logIn(connectionAnswering([ACCEPTED])));
     await settle();
     expect(login.state).to.equal("resolved");
-  });
-
-  it("sends the password if an older node without users may take it for the certificate's user (A5)", async () => {
-    const logins = newLogins({ hasTls: true });
-    await logins.logIn(connectionAnswering([ACCEPTED]));
-    const connection = connectionAnswering([{ ...NOBODY, enabled: false }, ACCEPTED], { version: 4 });
-    await logins.logIn(connection);
-    expect(connection.proofs).to.deep.equal(["ticket", "password"]);
   });
 
   it("keeps trying to renew its ticket while it has no connection, but not after a refusal", async () => {

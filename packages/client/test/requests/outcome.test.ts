@@ -1,7 +1,7 @@
 import { clock, until } from "@raftkv/kit";
 import { Op, encodeReplies, getReply, putReply } from "@raftkv/protocol";
 import { expect } from "chai";
-import { expired, notUpgraded } from "../../dist/requests/outcome.js";
+import { expired } from "../../dist/requests/outcome.js";
 import { FakeNode, keyOf, refusal, servingScript } from "../support/fake-node.js";
 import type { Script } from "../support/fake-node.js";
 import { connected, failure, withFakeNodes } from "../support/help.js";
@@ -219,22 +219,6 @@ describe("the outcome of a request without a session (C1)", () => {
       expect(node.dialled).to.equal(2);
     });
   }
-});
-
-describe("notUpgraded", () => {
-  const errorOf = (call: object, { hasLostReply = false } = {}) =>
-    notUpgraded(requestWith(call, { hasLostReply }), "n1:1");
-
-  it("names the feature that the node is too old for", () => {
-    expect(errorOf({ isOfVersion3: true }).message).to.include("streams");
-    expect(errorOf({ isOfVersion5: true }).message).to.include("undo");
-    expect(errorOf({ isOfVersion6: true }).message).to.include("revert");
-  });
-
-  it("leaves the outcome unknown if a newer node may have applied an earlier copy (C1)", () => {
-    expect(errorOf({}).code).to.equal("NOT_UPGRADED");
-    expect(errorOf({}, { hasLostReply: true }).code).to.equal("OUTCOME_UNKNOWN");
-  });
 });
 
 describe("expired", () => {

@@ -20,7 +20,6 @@ function newQueue({ usesSessions = true } = {}) {
   const connection = {
     isWritable: true,
     congested: false,
-    welcome: { version: 6 },
     inFlight: { values: () => [] },
     send: ({ id }: PendingRequest) => sentIds.push(id),
     flush() {},
@@ -137,24 +136,5 @@ describe("SendQueue", () => {
     const { events, send, sentIds } = newQueue();
     send(WRITE, { chain: { failure: new Error("refused") } });
     expect({ sentIds, events }).to.deep.equal({ sentIds: [], events: ["CLOSED"] });
-  });
-
-  it("sends a call only to a node that speaks its version of the protocol", () => {
-    const sent = { sentIds: [2], events: [] };
-    const refused = { sentIds: [], events: ["NOT_UPGRADED"] };
-    for (const { call, needed } of [
-      { call: READ, needed: 1 },
-      { call: { isOfVersion3: true }, needed: 3 },
-      { call: { isOfVersion4: true }, needed: 4 },
-      { call: { isOfVersion5: true }, needed: 5 },
-      { call: { isOfVersion5: true, isOfVersion6: true }, needed: 6 },
-    ])
-      for (let version = 2; version <= 6; version += 1) {
-        const { connection, events, send, sentIds } = newQueue();
-        connection.welcome.version = version;
-        send(call);
-        const expected = version >= needed ? sent : refused;
-        expect({ sentIds, events }, `${needed} at ${version}`).to.deep.equal(expected);
-      }
   });
 });

@@ -7,7 +7,7 @@ import type { AddressInfo } from "node:net";
 import { closeWithTest, pemFile, until } from "@raftkv/kit";
 import {
   DEFAULT_LIMITS,
-  VERSION_OF_STREAMS,
+  PROTOCOL_VERSION_MAX,
   answerHello,
   decodeClientFrame,
   decodeHello,
@@ -85,7 +85,7 @@ describe("Connection", () => {
    * Dials the server, which announces `version` and `limits`. The client has `settings`. `outcome` resolves with
    * "open", or with the code of the error that prevented that.
    */
-  function dial({ version = VERSION_OF_STREAMS, limits = {}, settings = {} }: DialOptions = {}) {
+  function dial({ version = PROTOCOL_VERSION_MAX, limits = {}, settings = {} }: DialOptions = {}) {
     const requestsPerFrame = welcomeNextClient(server, version, limits);
     let settle: (outcome: string) => void = () => undefined;
     const outcome = new Promise<string>((resolve) => (settle = resolve));
@@ -126,15 +126,6 @@ describe("Connection", () => {
     expect(await connection.logIn(2, WIRE)).to.equal(null);
     expect(connection.inFlight.size).to.equal(0);
     expect(connection.isOpen).to.equal(false);
-  });
-
-  it("logs in only at a node whose protocol version supports users", async () => {
-    const older = dial({ version: VERSION_OF_STREAMS - 1 });
-    expect(await older.outcome).to.equal("open");
-    expect(older.logins).to.have.length(0);
-    const newer = dial({ version: VERSION_OF_STREAMS });
-    expect(await newer.outcome).to.equal("open");
-    expect(newer.logins).to.have.length(1);
   });
 
   it("refuses a node whose frames may be too large", async () => {
@@ -188,7 +179,7 @@ async function setUp(options: SceneOptions = {}) {
     },
   });
   await once(http.listen(0, "127.0.0.1"), "listening");
-  const requestsPerFrame = welcomeNextClient(server, VERSION_OF_STREAMS, {});
+  const requestsPerFrame = welcomeNextClient(server, PROTOCOL_VERSION_MAX, {});
   const events: string[] = [];
   const topology = {
     ...DEAF,
@@ -286,13 +277,5 @@ describe("Connection, after the welcome", () => {
       const { connection } = await setUp({ isRelayed });
       expect(connection.isDirectTo(connection.address)).to.equal(!isRelayed);
     }
-  });
-
-  it("knows whether it has a certificate, and assumes one if its socket cannot tell (A5)", async () => {
-    const hasCertificate = async (options: SceneOptions) => (await setUp(options)).connection.hasCertificate;
-    const ca = pem("ca");
-    expect(await hasCertificate({ tls: { ca } })).to.equal(false);
-    expect(await hasCertificate({ tls: { ca, cert: pem("client"), key: pem("client-key") } })).to.equal(true);
-    expect(await hasCertificate({})).to.equal(true);
   });
 });

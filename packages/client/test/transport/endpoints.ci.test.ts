@@ -213,7 +213,7 @@ describe("the handshake", () => {
   }
 
   it("the identity fixture yields a valid welcome, so the refusals above have the intended cause", () => {
-    const hello = { versionMin: 1, versionMax: 1, clusterId: null, clientName: "x" };
+    const hello = { versionMin: 7, versionMax: 7, clusterId: null, clientName: "x" };
     expect(decodeHelloAnswer(answerHello(hello, identity).bytes)).to.include({ accepted: true });
   });
 });

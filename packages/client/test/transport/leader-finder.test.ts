@@ -1,6 +1,6 @@
 // `LeaderFinder` tracks the leader from what the nodes report, and picks the connection for each kind of request.
 import { closeWithTest, stoppedClock } from "@raftkv/kit";
-import { RaftKvError, VERSION_OF_RELAYS, DEFAULT_LIMITS } from "@raftkv/protocol";
+import { RaftKvError, PROTOCOL_VERSION_MAX, DEFAULT_LIMITS } from "@raftkv/protocol";
 import type { LeaderHint } from "@raftkv/protocol";
 import { expect } from "chai";
 import { toSettings } from "../../dist/options/options.js";
@@ -86,7 +86,7 @@ function setUp(names: readonly string[], { relay = "" } = {}) {
       nodeName: name,
       leader: N1,
       clusterId: "c",
-      version: VERSION_OF_RELAYS,
+      version: PROTOCOL_VERSION_MAX,
       members: [],
     };
     const welcome = { ...defaults, ...greeting };
@@ -244,14 +244,10 @@ describe("LeaderFinder", () => {
       expect(finder.connectionFor("serializable")).to.equal(follower);
     });
 
-    it("closes a relayed connection that a follower answers, and says whether that node is too old", () => {
-      const failuresWith = (version: number) => {
-        const { failures, open } = setUp(["n3"], { relay: "n3" });
-        open("n3", { version });
-        return failures;
-      };
-      expect(failuresWith(VERSION_OF_RELAYS - 1)).to.deep.equal(["node n3 is too old to relay: upgrade it"]);
-      expect(failuresWith(VERSION_OF_RELAYS)).to.deep.equal(["node n3 is not the leader"]);
+    it("closes a relayed connection that a follower answers", () => {
+      const { failures, open } = setUp(["n3"], { relay: "n3" });
+      open("n3");
+      expect(failures).to.deep.equal(["node n3 is not the leader"]);
     });
 
     it("forgets a leader once both the direct dial and the relayed one have failed", () => {

@@ -8,7 +8,6 @@ type Member = State["members"][number];
 
 const FIGURES = ["Lag", "Disk free", "Store", "Log", "Memory", "Version", "Clock", "Certificate"];
 const NO_FIGURES = {
-  older: "Older version: no figures",
   late: "No answer in time: no figures",
   cutOff: "No connection: no figures",
   down: "No connection: no figures",

@@ -104,14 +104,10 @@ function Overview({
   return (
     <Panel title={title} actions={actions}>
       <Await of={status}>
-        {({ heldByRate, oldestWaitingMs, outdatedWorkers, waiting, workers }) => (
+        {({ heldByRate, oldestWaitingMs, waiting, workers }) => (
           <>
             {isPaused && (
-              <p class="notice warn">
-                The queue is paused: running jobs go on, and no other begins.
-                {outdatedWorkers > 0 &&
-                  ` But ${counted(outdatedWorkers, "worker")} of 0.3.0 will ignore that.`}
-              </p>
+              <p class="notice warn">The queue is paused: running jobs go on, and no other begins.</p>
             )}
             {heldByRate !== undefined && (
               <p class="notice warn">

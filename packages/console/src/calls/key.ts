@@ -115,7 +115,7 @@ async function commit(user: ConsoleUser, compare: Compare, op: TxnOp): Promise<{
   return { isDone: await user.commit(compare, [op]) };
 }
 
-/** Only the leader knows the time that is left (F5). A leader of an earlier version does not tell it. */
+/** Only the leader knows the time that is left (F5). */
 async function remainingOf(user: ConsoleUser, key: Uint8Array): Promise<number | null> {
   const reply = user.askLeader<KeyTimeToLiveReply>(keyTimeToLiveRequest(0, LEADER_TIMEOUT_MS, key));
   return reply.then(({ remainingMs }) => remainingMs).catch(() => null);

@@ -1,6 +1,5 @@
 // Diagnoses the cluster for the console. A "finding" is a problem, with its reason and advice. `findingsOf` derives
 // findings from the members' statuses, and this file adds those about the connections between members.
-import type { NodeStatus } from "@raftkv/node";
 import { findingsOf } from "@raftkv/node/internal/light";
 import type { Finding } from "@raftkv/node/internal/light";
 import type { Member } from "./members.js";
@@ -104,7 +103,8 @@ function allFindings(situation: Situation): Finding[] {
     const isExplained = linkFindings.some(({ about }) => about?.name === name);
     return !isExplained && lag > Math.max(LAG_ENTRIES, LAG_SECONDS * writesPerSecond) ? lag : null;
   };
-  const statusFindings = findingsOf(members.flatMap(statusOf), { nowMs, excessiveLag });
+  const statuses = members.flatMap(({ vitals }) => vitals?.status ?? []);
+  const statusFindings = findingsOf(statuses, { nowMs, excessiveLag });
   const otherFindings = statusFindings.filter(
     ({ title }) => !linkFindings.some((finding) => finding.title === title),
   );
@@ -112,19 +112,6 @@ function allFindings(situation: Situation): Finding[] {
     ...finding,
     reason: sentence(finding.reason),
   }));
-}
-
-/**
- * Members before 0.5.0 report a low disk and their certificates only beside their status, so those fields are filled
- * in. A newer member's status overrides them.
- */
-function statusOf(member: Member): NodeStatus[] {
-  const { vitals } = member;
-  const atMs = certificateEndMs(member);
-  const certificateEnd = atMs === null ? null : { atMs, issuer: null };
-  return vitals === null
-    ? []
-    : [{ diskLow: vitals.isDiskLow ? "bytes" : null, certificateEnd, ...vitals.status }];
 }
 
 /** Judges a member by the outcome (`state`) of this node's request for the member's own report, its `vitals`. */
@@ -159,9 +146,7 @@ function problemOfUnreachable({ error, name, peer, role, state }: Member, situat
   return { level: "bad", word: "down", predicate: "is down", reason, advice };
 }
 
-/** A member is `older` if its version has no vitals. */
-function howToReplace(name: string, { isAuto, members }: Situation): string {
-  if (members.some(({ state }) => state === "older")) return 'follow "Replace a member" in docs/maintain.md';
+function howToReplace(name: string, { isAuto }: Situation): string {
   if (isAuto) return "start it with an empty data directory";
   return `run \`raftkv member replace ${name}\`, and start it empty with \`--join\``;
 }

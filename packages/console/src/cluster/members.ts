@@ -10,10 +10,10 @@ export interface Member {
   readonly isWitness: boolean;
   readonly isVoter: boolean;
   /**
-   * How the member responded to this node's request for its vitals. `older` means that its version has no vitals, and
-   * `late` that it missed the deadline. It is `cutOff` rather than `down` if the leader still reaches it.
+   * How the member responded to this node's request for its vitals. `late` means
+   * that it missed the deadline. It is `cutOff` rather than `down` if the leader still reaches it.
    */
-  readonly state: "answered" | "older" | "late" | "cutOff" | "down";
+  readonly state: "answered" | "late" | "cutOff" | "down";
   /** Whether the leader hears the member, or null if that is unknown. */
   readonly isHeard: boolean | null;
   /** The last error of this node's connection to the member. */

@@ -1,4 +1,4 @@
-import type { ResolvedNodeOptions } from "@raftkv/node";
+import type { NodeOptions } from "@raftkv/node";
 import type { Http2Limits } from "../http2/connection.js";
 import type { DecodeLimits } from "../wire/schema.js";
 
@@ -50,7 +50,7 @@ export interface ServerLimits {
   readonly requestTimeoutMs: number;
 }
 
-export function serverLimits(options: ResolvedNodeOptions): ServerLimits {
+export function serverLimits(options: NodeOptions): ServerLimits {
   const longMessagesBytes = Math.floor(options.maxInflightBytes / 2);
   // The window is sized for the long messages, two largest requests and eight stream windows, within fixed bounds.
   const connectionWindowBytes = Math.min(

@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import type { ProtocolHandler, ProtocolHost, Logger, ResolvedNodeOptions } from "@raftkv/node";
+import type { ProtocolHandler, ProtocolHost, Logger, NodeOptions } from "@raftkv/node";
 import { setImmediate } from "@raftkv/base/timers";
 import { GatewayConnection } from "../gateway/gateway-connection.js";
 import { answerJson } from "../gateway/json-errors.js";
@@ -30,7 +30,7 @@ export interface EtcdServerOptions {
   readonly probe?: (path: string, query: URLSearchParams) => Promise<ProbeAnswer> | null;
   /** If omitted, connections are served immediately, even while the node is starting. */
   readonly early?: EarlyConnections;
-  readonly options: ResolvedNodeOptions;
+  readonly options: NodeOptions;
   readonly logger: Pick<Logger, "error">;
 }
 

@@ -1,7 +1,7 @@
 // A response is built from "pieces": encoded parts of a `RangeResponse`, which protobuf merges when they are joined. A
 // `RangeScan` pins the revision that is read, and a `RangeAnswer` accounts for the pieces' memory. Both must be
 // released. `rangeOf` returns null for an empty range, and `hasBounds` tells whether a request filters by revision.
-import type { ResolvedNodeOptions } from "@raftkv/node";
+import type { NodeOptions } from "@raftkv/node";
 import { answerMemoryBytes } from "@raftkv/node/internal";
 import type { KeyRange } from "@raftkv/protocol";
 import type { Caller } from "../api/caller.js";
@@ -37,7 +37,7 @@ export class Ranges {
   readonly #counts = new RangeCounts();
   readonly #memory: ResponseMemory;
 
-  constructor(options: ResolvedNodeOptions) {
+  constructor(options: NodeOptions) {
     this.#memory = new ResponseMemory(options.etcdResponseBytes, answerMemoryBytes(options.memoryBytes));
   }
 

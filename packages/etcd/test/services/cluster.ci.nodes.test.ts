@@ -3,8 +3,7 @@ import { expect } from "chai";
 import { Auth, Cluster, GrpcClient, Health, KV, Lease, Maintenance, etcdApi } from "@raftkv/etcd";
 import { closeWithTest, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
-import { freePorts } from "../../dist/testing.js";
-import { SnapshotFileParser } from "@raftkv/node";
+import { SnapshotFileParser, freePorts } from "@raftkv/node";
 import { Served, bytes, failureOf } from "../support/served.js";
 
 describe("etcd's API on a cluster", () => {

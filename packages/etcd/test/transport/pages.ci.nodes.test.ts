@@ -16,7 +16,7 @@ import { closeWithTest, metricOf, until } from "@raftkv/kit";
 import { planCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { freePorts } from "@raftkv/node";
-import type { Borrower, Guest, Service } from "@raftkv/node";
+import type { Protocol, ProtocolHandler, Service } from "@raftkv/node";
 import { expect } from "chai";
 import { begin, call, outcomeOf, prefixed } from "./support/node-http2.js";
 
@@ -246,17 +246,17 @@ describe("a node whose cluster has not formed", () => {
 describe("a node that has begun a planned stop", () => {
   it("serves probes, JSON and a proxy's gRPC over new connections that offer both versions of HTTP", async () => {
     let entrance: unknown;
-    const lendTo = (node: Service): Borrower => {
+    const protocol = (node: Service): Protocol => {
       const api = etcdApi(node);
-      const guest = api.guest as Guest;
-      const serve = guest.connect.bind(guest);
-      guest.connect = (socket, head, host, refusal) => {
+      const handler = api.handler as ProtocolHandler;
+      const serve = handler.connect?.bind(handler);
+      handler.connect = (socket, head, host, refusal) => {
         entrance = host;
-        serve(socket, head, host, refusal);
+        serve?.(socket, head, host, refusal);
       };
       return api;
     };
-    const cluster = await planCluster({ nodes: 1, settings: TLS, parts: { lendTo } });
+    const cluster = await planCluster({ nodes: 1, settings: TLS, parts: { protocols: [protocol] } });
     await cluster.start("n1");
     await ask(await sessionOf(cluster), "/livez");
     // Only the first step of a stop is taken, since a whole one would be over before the next connection.

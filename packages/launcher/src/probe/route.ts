@@ -18,13 +18,10 @@ export interface Route {
   readonly member?: string | undefined;
 }
 
-/** The node at the address has declined to pass a request on. A node of 0.3.0 or older answers with 400. */
+/** The node at the address has declined to pass a request on. */
 export class RelayRefused extends Error {
-  readonly status: number;
-
   constructor({ statusCode = 0, statusMessage }: IncomingMessage) {
     super(`${statusMessage} (HTTP ${statusCode})`);
-    this.status = statusCode;
   }
 }
 

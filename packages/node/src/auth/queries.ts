@@ -1,5 +1,5 @@
 import type { User, UsersView } from "@raftkv/fsm";
-import type { AuthQuery, AuthView, Permission, RoleInfo, UserInfo } from "@raftkv/protocol";
+import type { AuthQuery, AuthView, RoleInfo, UserInfo } from "@raftkv/protocol";
 import type { RequestRefusal } from "../base/refusals.js";
 import { authorize } from "./authorize.js";
 import type { Login } from "./login.js";
@@ -42,18 +42,6 @@ export function answerQuery(
         return { code: "ROLE_NOT_FOUND", message: `there is no role ${quoted(query.name)}` };
       return { ...view, roles: [roleInfo(name)] };
   }
-}
-
-/**
- * Leaves out `append` permissions, which older clients cannot decode. They are not shown as `write`, because a client
- * that copies the role would then grant more than the original has.
- */
-export function withoutAppendAccess(view: AuthView): AuthView {
-  const known = ({ access }: Permission): boolean => access !== "append";
-  return {
-    ...view,
-    roles: view.roles.map(({ name, permissions }) => ({ name, permissions: permissions.filter(known) })),
-  };
 }
 
 function userInfo({ name, roles, secret }: User): UserInfo {

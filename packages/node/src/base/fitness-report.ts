@@ -5,9 +5,9 @@ export interface FitnessReport {
   /** Whether the member could serve as the leader right now. */
   readonly isFit: boolean;
   readonly isStopping: boolean;
-  /** Whether one of its disks has hung within the last minute. A member before 0.8.0 never says so. */
+  /** Whether one of its disks has hung within the last minute. */
   readonly hasHungLately?: boolean;
-  /** A member before 0.7.0 leaves this and the following fields out. The member counts itself. */
+  /** The voters that the member reaches, including itself. */
   readonly reachedVoters?: number;
   /** The time of the quickest among its log's latest syncs. */
   readonly syncMs?: number;

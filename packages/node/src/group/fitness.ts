@@ -12,7 +12,7 @@ const LOOK_MS = 1_000;
 const FAR_SLOWER = { factor: 4, ms: 20 };
 /** A disk that has hung is likely to hang again within this time. */
 const LATELY_MS = 60_000;
-/** A member before 0.6.0 sends no report. */
+/** Stands in until a member has reported. */
 const UNREPORTED: FitnessReport = { priority: KNOBS.leaderPriority.default, isFit: true, isStopping: false };
 
 /** A successor can have these flaws, from the mildest to the worst. Each reason for a hand-over tolerates some. */

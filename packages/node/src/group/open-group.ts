@@ -102,14 +102,13 @@ function replicaOf(host: GroupHost, directory: string, runMark: RunMark): Promis
 
 /** The entries after the checkpoint will be applied again, so this node must support all their formats. */
 async function recoverReplica(host: GroupHost, replica: Replica): Promise<RaftRestart> {
-  const { id, log, logger, places, record } = host;
+  const { id, log, logger, record } = host;
   const { appliedIndex } = replica;
   const restart = await recover(
     id,
     log,
     record,
     appliedIndex,
-    (server) => places.logFormatOf(server),
     replica.damage === null ? replica.machine.settings.logFormat : 0,
   );
   const unapplied = { from: logIndex(appliedIndex + 1), to: restart.entries.to };
@@ -129,9 +128,9 @@ async function recoverReplica(host: GroupHost, replica: Replica): Promise<RaftRe
 }
 
 /** A witness has no checkpoint, so the base of its log counts as applied (R24). */
-async function recoverWitness({ id, log, logger, places, record }: GroupHost): Promise<RaftRestart> {
+async function recoverWitness({ id, log, logger, record }: GroupHost): Promise<RaftRestart> {
   const appliedIndex = logIndex(log.recovered(id)?.base.index ?? record.restored?.index ?? 0);
-  const restart = await recover(id, log, record, appliedIndex, (server) => places.logFormatOf(server));
+  const restart = await recover(id, log, record, appliedIndex);
   const lastIndex = restart.entries.to - 1;
   logger.info({ lastIndex }, `opened group ${id} as a witness; the log reaches ${lastIndex}`);
   return restart;

@@ -6,8 +6,6 @@ import {
   CLOSE_TRY_LATER,
   Op,
   ProtocolError,
-  VERSION_OF_SHARED_EVENTS,
-  VERSION_OF_WARNINGS,
   answerHello,
   decodeHello,
   encodeLeaderNotice,
@@ -103,8 +101,6 @@ export class ClientConnection implements Requester, InboxOwner, ThrottledSocket,
   /** `turn` and `turnBytes` are the scheduler's bookkeeping (see `ThrottledSocket`). */
   turn = 0;
   turnBytes = 0;
-  /** Whether the client's protocol version is too old to receive warnings. */
-  isOld = true;
   readonly #host: ConnectionHost;
   readonly #webSocket: WebSocket;
   readonly #remote: string;
@@ -309,7 +305,7 @@ export class ClientConnection implements Requester, InboxOwner, ThrottledSocket,
 
   warn(code: string, message: string): void {
     this.#host.address.lines.warn(code, { remote: this.#remote, code }, message);
-    if (!this.isOld && !this.#closed) this.#sendNow(encodeWarning(code, message));
+    if (this.#isHelloAccepted && !this.#closed) this.#sendNow(encodeWarning(code, message));
   }
 
   get closed(): boolean {
@@ -460,8 +456,6 @@ export class ClientConnection implements Requester, InboxOwner, ThrottledSocket,
     // A user beyond its quota is greeted all the same, since the refusal of its first request can name the quota.
     if (this.#claimSeat() === NODE_FULL) return;
     this.#sendNow(reply);
-    if (answer.version >= VERSION_OF_SHARED_EVENTS) this.#outbox.shareEvents();
-    this.isOld = answer.version < VERSION_OF_WARNINGS;
     this.#isHelloAccepted = true;
     this.#meter = new Meter(this.#host.ledger, processLabel(hello.clientName, this.login.address));
   }

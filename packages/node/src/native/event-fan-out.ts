@@ -16,8 +16,6 @@ interface Delivery {
  */
 export class EventFanOut {
   readonly #frameBytes: number;
-  /** Whether the client accepts frames that are addressed to several watches. */
-  isShared = false;
   #deliveries: Delivery[] = [];
   readonly #byFirstEvent = new Map<EncodedEvent, Delivery>();
   /**
@@ -42,7 +40,7 @@ export class EventFanOut {
   add(watchId: number, events: readonly EncodedEvent[], moreOfRevision: boolean): void {
     const [first] = events;
     if (first === undefined) return;
-    const candidate = this.isShared ? this.#byFirstEvent.get(first) : undefined;
+    const candidate = this.#byFirstEvent.get(first);
     if (candidate !== undefined && this.#canJoin(candidate, watchId, events, moreOfRevision)) {
       this.#bytes += WATCH_ID_BYTES;
       candidate.watchIds.push(watchId);
@@ -55,7 +53,6 @@ export class EventFanOut {
     const delivery = { events, eventBytes, moreOfRevision, watchIds: [watchId], index };
     this.#deliveries.push(delivery);
     this.#bytes += eventsFrameBytes(1, eventBytes);
-    if (!this.isShared) return;
     this.#byFirstEvent.set(first, delivery);
     this.#lastIndexByWatch.set(watchId, index);
   }

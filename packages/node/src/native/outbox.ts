@@ -20,10 +20,6 @@ export class Outbox {
     this.#events = new EventFanOut(frameBytes);
   }
 
-  shareEvents(): void {
-    this.#events.isShared = true;
-  }
-
   get isEmpty(): boolean {
     return this.#replies.length === 0 && this.#events.isEmpty && this.#frames.length === 0;
   }

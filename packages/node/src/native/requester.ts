@@ -9,11 +9,9 @@ export interface Requester extends Reader, WriteOrigin {
   login?: Login;
   /** The client's address and name, as `clientLabel` formats them. */
   readonly label?: string;
-  /** Whether the client speaks the protocol of 0.2.0 or earlier. */
-  readonly isOld?: boolean;
   /** Called after a login has succeeded. Returns false, and refuses it, if the user may not have this connection. */
   loggedIn?(request: LoginRequest): boolean;
-  /** Sends a warning, if the client's protocol version supports them. */
+  /** Sends a warning to the client. */
   warn?(code: string, message: string): void;
   /** `bytes` is the approximate size of the keys and values in the reply. */
   answer(reply: WireReply, bytes: number): void;

@@ -1,5 +1,4 @@
 import type { Socket } from "node:net";
-import { PEER_VERSION_OF_FORWARD } from "@raftkv/protocol/peer";
 import type { PackedFrame } from "@raftkv/protocol";
 import { parseHostPort } from "../settings/host-port.js";
 import type { ReplyChannel } from "./acceptor.js";
@@ -20,14 +19,13 @@ export interface ForwardEnds {
 
 /**
  * The connection ("lane") over which this node forwards client requests to the leader. It is dialled on first use, and
- * only while the control lane, which carries heartbeats, is up. It is therefore never dialled to a member that is down
- * or too old to support forwarding.
+ * only while the control lane, which carries heartbeats, is up. It is therefore never dialled to a member that is down.
  */
 export class ForwardLane {
   readonly #dialling: Dialling;
   readonly #ends: () => ForwardEnds;
-  /** The member's address and protocol version, or null while the control lane is down. */
-  #controlLanePeer: { readonly address: string; readonly version: number } | null = null;
+  /** The member's address, or null while the control lane is down. */
+  #address: string | null = null;
   #connection: LaneConnection | null = null;
 
   constructor(dialling: Dialling, ends: () => ForwardEnds) {
@@ -35,16 +33,11 @@ export class ForwardLane {
     this.#ends = ends;
   }
 
-  /** Whether the member runs a version that does not support this lane. */
-  get isUnknownThere(): boolean {
-    return this.#controlLanePeer !== null && this.#controlLanePeer.version < PEER_VERSION_OF_FORWARD;
-  }
-
   /** Returns whether frames can be sent now. If not, the lane is dialled if possible, and `onUp` reports success. */
   open(): boolean {
     if (this.#connection !== null) return this.#connection.up;
-    if (this.#controlLanePeer === null || this.isUnknownThere) return false;
-    const { address } = this.#controlLanePeer;
+    if (this.#address === null) return false;
+    const address = this.#address;
     const { meet, peerName } = this.#dialling;
     this.#connection = new LaneConnection({
       ...this.#dialling,
@@ -65,20 +58,20 @@ export class ForwardLane {
 
   /** Opens a separate connection for one relayed client. Returns null while the control lane is down. */
   relay(upgrade: RelayedUpgrade): Socket | null {
-    const address = parseHostPort(this.#controlLanePeer?.address ?? "");
+    const address = parseHostPort(this.#address ?? "");
     return address === null ? null : dialRelay(address, this.#dialling, upgrade);
   }
 
-  /** Records that the control lane is connected to `address`, with this version of the peer protocol. */
-  found(address: string, version: number): void {
+  /** Records that the control lane is connected to `address`. */
+  found(address: string): void {
     this.close();
-    this.#controlLanePeer = { address, version };
+    this.#address = address;
   }
 
   /** Closes the lane. It is not dialled again until the next call to `found`. */
   close(): void {
     const connection = this.#connection;
-    this.#controlLanePeer = null;
+    this.#address = null;
     this.#connection = null;
     if (connection === null) return;
     connection.close();

@@ -91,7 +91,7 @@ function judgeOtherRun(member: Presence, hello: Hello): Verdict {
   return member.state === "elsewhere" ? "refuseAndProve" : "refuseAndDial";
 }
 
-/** Returns whether two processes claim one server id. Versions before 0.10.0 have no run id, and differ only by address. */
+/** Returns whether two processes claim one server id. Commands have no run id, and differ only by address. */
 export function isOtherRun(one: Run, other: Run): boolean {
   const isSameServer = one.serverId === other.serverId;
   return isSameServer && (one.runId !== other.runId || one.advertisePeer !== other.advertisePeer);

@@ -86,7 +86,7 @@ export class Link {
       address: this.address,
       onUp: (peer, address) => {
         this.#options.logger.debug({ peer: this.name, lane }, `connected to ${this.name}`);
-        if (lane === "control") this.#found(peer, address, peer.version);
+        if (lane === "control") this.#found(peer, address);
         // The other lanes dial at once, or a newly added member's snapshot would wait for the end of their backoff.
         for (const other of LANES) if (other !== lane) this.lanes[other].hurry(true);
         this.#options.onLaneUp(this);
@@ -104,10 +104,10 @@ export class Link {
   }
 
   /** Redials the lanes that lead to another process than the control lane, and warns if the member has moved. */
-  #found(run: Run, address: string, version: number): void {
+  #found(run: Run, address: string): void {
     const { address: configured, name } = this;
     this.#dialSettled();
-    this.forward.found(address, version);
+    this.forward.found(address);
     for (const lane of Object.values(this.lanes))
       if ("run" in lane.presence && isOtherRun(lane.presence.run, run)) lane.redial();
     if (configured === address) return;

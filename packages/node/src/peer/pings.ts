@@ -9,13 +9,13 @@ import type { Watermark } from "./watermarks.js";
 export { encodeFloorPing as encodeWatermarkPing } from "@raftkv/protocol/peer";
 
 export const RUN_ID_DIGITS = 24;
-const BYTES = { shortFitness: 2, fitness: 13, watermark: 16, space: 17, echoRequest: 24, echo: 48 };
+const BYTES = { fitness: 13, watermark: 16, space: 17, echoRequest: 24, echo: 48 };
 const FIT = 1;
 const STOPPING = 2;
 const HUNG_LATELY = 4;
 
 export type Ping =
-  | { readonly kind: "shortFitness" | "fitness"; readonly fitness: FitnessReport }
+  | { readonly kind: "fitness"; readonly fitness: FitnessReport }
   | { readonly kind: "watermark"; readonly watermark: Watermark }
   | { readonly kind: "space"; readonly report: SpaceReport }
   // A member echoes a refused run's id behind its own. It does so in a ping, because a proxy may answer with a pong.
@@ -24,13 +24,8 @@ export type Ping =
 /** Returns the message in a ping from this server, or null if it has none that this version knows. */
 export function decodePing(serverId: string, bytes: Buffer): Ping | null {
   switch (bytes.length) {
-    case BYTES.shortFitness:
-      return { kind: "shortFitness", fitness: decodeShortFitness(bytes) };
-    case BYTES.fitness: {
-      const [reachedVoters, syncMs] = [bytes.readUInt8(2), bytes.readUInt16BE(3)];
-      const rest = { reachedVoters, syncMs, shipsFromIndex: bytes.readDoubleBE(5) };
-      return { kind: "fitness", fitness: { ...decodeShortFitness(bytes), ...rest } };
-    }
+    case BYTES.fitness:
+      return { kind: "fitness", fitness: decodeFitness(bytes) };
     case BYTES.watermark: {
       const watermark = decodeFloorPing(serverId, bytes);
       return watermark && { kind: "watermark", watermark };
@@ -49,26 +44,27 @@ export function decodePing(serverId: string, bytes: Buffer): Ping | null {
   }
 }
 
-function decodeShortFitness(bytes: Buffer): FitnessReport {
+function decodeFitness(bytes: Buffer): FitnessReport {
   const flags = bytes.readUInt8(1);
   return {
     priority: bytes.readUInt8(0),
     isFit: (flags & FIT) !== 0,
     isStopping: (flags & STOPPING) !== 0,
     hasHungLately: (flags & HUNG_LATELY) !== 0,
+    reachedVoters: bytes.readUInt8(2),
+    syncMs: bytes.readUInt16BE(3),
+    shipsFromIndex: bytes.readDoubleBE(5),
   };
 }
 
-/** Returns the whole report, and its first two bytes for members before 0.7.0. */
-export function encodeFitnessPings(fitness: FitnessReport): Buffer[] {
+export function encodeFitnessPing(fitness: FitnessReport): Buffer {
   const { isFit, isStopping, priority, reachedVoters = 0, shipsFromIndex = NaN, syncMs = 0 } = fitness;
   const bytes = Buffer.alloc(BYTES.fitness);
   const flags = (isFit ? FIT : 0) | (isStopping ? STOPPING : 0) | (fitness.hasHungLately ? HUNG_LATELY : 0);
   bytes.set([priority, flags, reachedVoters]);
   bytes.writeUInt16BE(Math.min(Math.round(syncMs), 0xffff), 3);
   bytes.writeDoubleBE(shipsFromIndex, 5);
-  // The long one goes first, so that nobody takes the member for an older one in between.
-  return [bytes, bytes.subarray(0, BYTES.shortFitness)];
+  return bytes;
 }
 
 export function encodeSpacePing({ headroomBytes, level, storeBytes }: SpaceReport): Buffer {

@@ -21,7 +21,7 @@ import { MemberNames } from "./member-names.js";
 import { NonMemberProbe } from "./non-member-probe.js";
 import type { Greeting } from "./non-member-probe.js";
 import { PeerAdmission } from "./peer-admission.js";
-import { decodePing, encodeSpacePing, encodeFitnessPings, encodeWatermarkPing } from "./pings.js";
+import { decodePing, encodeSpacePing, encodeFitnessPing, encodeWatermarkPing } from "./pings.js";
 import type { TransportOptions } from "./transport-options.js";
 import { Watermarks, type Watermark } from "./watermarks.js";
 
@@ -52,7 +52,7 @@ export class PeerTransport {
   /** The last watermark that was sent, or null if the next one must be sent even if it is unchanged. */
   #sentWatermark: Watermark | null = null;
   #spacePing: Buffer | null = null;
-  #fitnessPings: readonly Buffer[] = [];
+  #fitnessPing: Buffer | null = null;
   #watermarkTickMs = 0;
   #hasLeft = false;
   #closing: Promise<unknown> | null = null;
@@ -228,10 +228,10 @@ export class PeerTransport {
 
   /** Tells all members this node's fitness to lead, if that has changed, and whenever one reconnects (R36). */
   reportFitness(fitness: FitnessReport): void {
-    const pings = encodeFitnessPings(fitness);
-    const changed = pings.filter((ping, at) => this.#fitnessPings[at]?.equals(ping) !== true);
-    this.#fitnessPings = pings;
-    for (const { lanes } of this.#links.values()) for (const ping of changed) lanes.control.ping(ping);
+    const ping = encodeFitnessPing(fitness);
+    if (this.#fitnessPing?.equals(ping) === true) return;
+    this.#fitnessPing = ping;
+    for (const { lanes } of this.#links.values()) lanes.control.ping(ping);
   }
 
   /** Returns the round trip to the nearest majority of these voters, or null unless `needed` of them have been measured. */
@@ -349,9 +349,8 @@ export class PeerTransport {
         if (formation.member(id) !== null && this.#admission.hasTriedAddressOf(peer))
           this.#watermarks.heard(ping.watermark);
         return;
-      case "shortFitness":
       case "fitness":
-        this.fitnessReports.set(id, { ...this.fitnessReports.get(id), ...ping.fitness });
+        this.fitnessReports.set(id, ping.fitness);
         return onFitnessReport(id, ping.fitness);
       case "space":
         this.spaceReports.set(id, ping.report);
@@ -395,6 +394,6 @@ export class PeerTransport {
   /** Sends the reports again once a lane is up. The watermark, too, may have risen since the hello was sent. */
   #repeatReports({ lanes }: Link): void {
     this.#sentWatermark = null;
-    for (const ping of [this.#spacePing, ...this.#fitnessPings]) if (ping !== null) lanes.control.ping(ping);
+    for (const ping of [this.#spacePing, this.#fitnessPing]) if (ping !== null) lanes.control.ping(ping);
   }
 }

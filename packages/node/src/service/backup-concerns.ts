@@ -82,14 +82,13 @@ function promiseConcerns({ backupPromise, name }: NodeStatus): BackupConcern[] {
 
 function* memberConcerns(status: NodeStatus, clusterView: ClusterView): Generator<BackupConcern> {
   const { backup, history, name, witness } = status;
-  const isOlderRelease = backup === undefined;
   // A node whose store is not open yet has neither a backup nor a history.
   const isNotConfigured = backup === null && Boolean(history) && status.drill !== true;
-  if (!witness && (isOlderRelease || isNotConfigured))
+  if (!witness && isNotConfigured)
     yield {
       ...headline(name, "has no backup"),
       reason: "nothing is backed up while it leads",
-      advice: isOlderRelease ? "Upgrade it, and give it the same backup-to." : SAME_SETTINGS_ADVICE,
+      advice: SAME_SETTINGS_ADVICE,
     };
   if (!backup) return;
   // Every member knows of a divergence, so only the one whose view stands for the cluster reports it.

@@ -21,10 +21,8 @@ import type { Scheduler } from "../pace/scheduling/scheduler.js";
 import { RequestCall, WriteCall, decodedReply } from "./forward/call.js";
 import type { Caller } from "./forward/call.js";
 import type { Forwarder } from "./forward/forwarder.js";
-import { adaptLentRead } from "./reads/lent-read.js";
-import type { LentRead } from "./reads/lent-read.js";
 import { TOO_LATE } from "./reads/read-path.js";
-import type { PathRead, ReadContext, ReadPath, Reader } from "./reads/read-path.js";
+import type { PathRead, ReadPath, Reader } from "./reads/read-path.js";
 import { refusalOf, refusalReply } from "./refusals.js";
 import { ClientAdmission, counted } from "./scheduling/client-admission.js";
 import type { RatedApplicant } from "./scheduling/client-admission.js";
@@ -188,10 +186,6 @@ export class Connection implements ServiceConnection {
     const deadlineMs = expiryOf(read.deadlineMs, this.#options, 0);
     if (rate === null) admission.wait({ bytes: 0, begin });
     else this.#admitAt(rate, { bytes: 0, writtenBytes: 0, deadlineMs, call: pending, begin }, read);
-  }
-
-  read(read: LentRead): void {
-    this.query(adaptLentRead(read));
   }
 
   askLeader(request: WireRequest, onReply: (reply: Reply) => void, pending?: PendingCall): void {
@@ -379,8 +373,7 @@ class ClientRead<Result> implements PathRead<Result> {
   readonly linearizable: boolean;
   readonly isLarge: boolean;
   readonly subject = null;
-  /** Only `adaptLentRead` uses the `context` argument. */
-  readonly #read: Read<Result> & { run(data: ServingData, context: ReadContext): Result | Promise<Result> };
+  readonly #read: Read<Result>;
   readonly #client: ClientState;
   readonly #login: Login;
   readonly #tally: Tally;
@@ -398,8 +391,8 @@ class ClientRead<Result> implements PathRead<Result> {
     return users.enabled ? authorize(this.#read.needs ?? "root", this.#login, users) : null;
   }
 
-  run(data: ServingData, context: ReadContext): Result | Promise<Result> {
-    return this.#read.run(data, context);
+  run(data: ServingData): Result | Promise<Result> {
+    return this.#read.run(data);
   }
 
   send(result: Result): number {

@@ -41,7 +41,6 @@ export function* diskFindings(status: NodeStatus): Generator<Finding> {
       level: "bad",
       about: { name, word: "disk full" },
       title: `${name} has a full disk`,
-      label: `alarm of ${name}`,
       reason: `its disk is full: ${free}`,
       advice: `${advice} If a compaction fails or leaves it full, add space or replace the member.${witnessNote}`,
     };

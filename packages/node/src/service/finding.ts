@@ -10,6 +10,4 @@ export interface Finding {
   readonly advice: string;
   /** Whether the reason would name a holder to root (A10). */
   readonly hasHolder?: true;
-  /** Replaces the title in `findingLine`. It keeps the wording of earlier releases, which scripts may match. */
-  readonly label?: string;
 }

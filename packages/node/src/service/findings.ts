@@ -61,8 +61,8 @@ export function findingsOf(
   ];
 }
 
-export function findingLine({ advice, label, reason, title }: Finding): string {
-  return `${label ?? title}: ${reason}. ${advice}`;
+export function findingLine({ advice, reason, title }: Finding): string {
+  return `${title}: ${reason}. ${advice}`;
 }
 
 function* servingFindings(status: NodeStatus, missing: number | null): Generator<Finding> {
@@ -70,7 +70,6 @@ function* servingFindings(status: NodeStatus, missing: number | null): Generator
   if (failure)
     yield {
       ...headline(name, "bad", "failed", "has failed"),
-      label: `${name} is not serving`,
       reason: failure.message,
       advice:
         AFTER_FAILURE[failure.code] ??
@@ -79,7 +78,6 @@ function* servingFindings(status: NodeStatus, missing: number | null): Generator
   else if (healing)
     yield {
       ...headline(name, "warn", "healing", "is healing its store"),
-      label: `${name} is temporarily not serving`,
       reason: healing,
       advice: "Wait until it has another member's snapshot, then check its disk.",
     };
@@ -134,29 +132,22 @@ function* certificateFindings(status: NodeStatus, nowMs: number): Generator<Find
 }
 
 function* clusterFindings(statuses: readonly NodeStatus[]): Generator<Finding> {
-  // All hash alarms make one finding. The last alarm is its reason, and the others go into the label before it.
-  const lastAlarmed = statuses.findLast(({ hashAlarm }) => hashAlarm);
-  const otherAlarmed = statuses.filter((status) => status.hashAlarm && status !== lastAlarmed);
-  if (lastAlarmed?.hashAlarm)
+  const alarms = new Set(statuses.flatMap(({ hashAlarm }) => hashAlarm ?? []));
+  if (alarms.size > 0)
     yield {
       level: "bad",
       about: null,
       title: "replicas differ",
-      label: [
-        ...otherAlarmed.map(({ hashAlarm, name }) => `alarm of ${name}: ${hashAlarm}`),
-        `alarm of ${lastAlarmed.name}`,
-      ].join("; "),
-      reason: lastAlarmed.hashAlarm,
+      reason: [...alarms].join("; "),
       advice: 'Keep the data directories, and follow "Replicas differ" in docs/troubleshoot.md.',
     };
   // Several members may report the same foreign node. The map keeps one report for each name.
-  const sightings = statuses.flatMap(({ foreignMembers = [], name: by }) =>
-    foreignMembers.map((member) => [member.name, { ...member, by }] as const),
+  const sightings = statuses.flatMap(({ foreignMembers = [] }) =>
+    foreignMembers.map((member) => [member.name, member] as const),
   );
-  for (const { by, clusterId, name, peer } of new Map(sightings).values())
+  for (const { clusterId, name, peer } of new Map(sightings).values())
     yield {
       ...warning(`${name} is of another cluster`),
-      label: `alarm of ${by}`,
       reason: `a listed member is of another cluster, so clients may write to both: ${name} at ${peer} belongs to cluster ${clusterId}`,
       advice: 'Follow "Two clusters" in docs/troubleshoot.md.',
     };
@@ -193,7 +184,6 @@ function* leaderFindings({
   clusterId,
   history,
   members,
-  name: leader,
 }: NodeStatus): Generator<Finding> {
   for (const { name, peer } of members.filter(({ serverId }) => serverId === null))
     yield {
@@ -217,15 +207,13 @@ function* leaderFindings({
   if (clockAlarm)
     yield {
       ...warning("a clock is wrong"),
-      label: `alarm of ${leader}`,
       reason: clockAlarm,
       advice: "Set the clock, and keep it right with NTP.",
     };
   // Only the leader compacts, so a follower's own limit does not matter. The alarm's text ends with this advice.
   if (history?.alarm)
     yield {
-      ...warning("its history keeps growing"),
-      label: `alarm of ${leader}`,
+      ...warning("the history keeps growing"),
       reason: history.alarm.replace(/;.*/, ""),
       advice: "To keep one hour of it, run `raftkv admin history 1h`.",
     };

@@ -21,7 +21,6 @@ import type { Logger } from "../log-lines/logger.js";
 import type { ProtocolHandler } from "../net/protocol-handler.js";
 import type { KeptAccount } from "../pace/kept-bytes.js";
 import type { NodeOptions } from "../settings/node-options.js";
-import type { LentRead } from "./reads/lent-read.js";
 import type { NodeStatus } from "./status.js";
 import type { PendingCall } from "./time-left.js";
 import type { MemberVitals } from "./vitals/vitals.js";
@@ -117,8 +116,6 @@ export interface ServiceConnection {
    */
   write(command: Command, deadlineMs: number, answer: WriteAnswer, call?: PendingCall): void;
   query<Result>(read: Read<Result>, call?: PendingCall): void;
-  /** @deprecated Use `query`, which checks the leader's lease by itself. */
-  read(read: LentRead): void;
   /** Sends a native request about leases or members to the leader. The request's id is ignored. */
   askLeader(request: WireRequest, onReply: (reply: Reply) => void, call?: PendingCall): void;
   /** Opens a group of watches whose events go to one sink. */

@@ -94,7 +94,7 @@ export interface NodeStatus {
   readonly failure: { readonly code: string; readonly message: string } | null;
   /** Describes the damage while the node waits for a snapshot to replace its store, otherwise null (S12). */
   readonly healing: string | null;
-  /** True from the start of a copy of files until the node has verified it (S22). A node of 0.9.0 serves from it meanwhile. */
+  /** True from the start of a copy of files until the node has verified it (S22). */
   readonly unverified?: boolean;
   /** True while the node serves a failover drill in place of its own cluster (R40). */
   readonly drill?: boolean;

@@ -1,32 +1,13 @@
-import type { AUTH_KNOBS } from "./knobs/auth-knobs.js";
-import type { BACKUP_KNOBS } from "./knobs/backup-knobs.js";
-import type { ETCD_KNOBS } from "./knobs/etcd-knobs.js";
-import type { HTTP2_KNOBS } from "./knobs/http2-knobs.js";
 import { knobAllowed, parseKnob } from "./knobs/knob.js";
 import { AUTO_DEFAULTS, KNOBS } from "./knobs/knobs.js";
 import type { KnobName, KnobValues } from "./knobs/knobs.js";
 import { defaultOf } from "./memory-limit.js";
-import type { STREAM_KNOBS } from "./knobs/stream-knobs.js";
 import type { NodeOptions } from "./node-options.js";
 import { ConfigurationError } from "./settings.js";
 import { SETTING_NAMES, refuseUnknown } from "./unknown-settings.js";
 
-/** The numeric settings ("knobs") that were added after raftkv 0.1.0. */
-type LaterKnob =
-  | keyof (typeof AUTH_KNOBS & typeof ETCD_KNOBS & typeof HTTP2_KNOBS & typeof STREAM_KNOBS)
-  | keyof typeof BACKUP_KNOBS
-  | "leaderPriority"
-  | "logExitWaitMs"
-  | "logUnreadBytes"
-  | "maxHealings"
-  | "maxKeptBytes"
-  | "memoryBytes"
-  | "replaceAfterMs"
-  | "walSpareSegments";
-
-/** The options that a program passes. Newer knobs are optional, so that older programs still compile. */
-export interface GivenNodeOptions
-  extends Omit<NodeOptions, LaterKnob>, Partial<Pick<KnobValues, LaterKnob>> {}
+/** The options that a program passes. A numeric setting ("knob") that is left out gets its default. */
+interface GivenNodeOptions extends Omit<NodeOptions, KnobName>, Partial<KnobValues> {}
 
 /** The options of `startNode` and `runNode`. A time may also be a text with a unit, such as `"1h"`. */
 export type StartOptions = {

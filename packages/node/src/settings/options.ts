@@ -35,8 +35,6 @@ export const MEMBERS_ALLOWED =
   "NAME=HOST:PORT/witness for a witness, of which there are fewer than half";
 const CLUSTER_ID_ALLOWED = "32 hexadecimal digits, the clusterId that `raftkv status --json` shows";
 const WITNESS_SUFFIX = "/witness";
-/** The default `--max-value-bytes` of 0.1.0. It applies if the current default would not fit `--max-frame-bytes`. */
-const OLD_DEFAULT_VALUE_BYTES = 1_048_576;
 
 function parseName(text: string): string | null {
   const name = text.trim();
@@ -100,9 +98,7 @@ function readKnobs(settings: Settings): KnobValues {
   const memoryBytes = givenValue("memoryBytes") ?? 0;
   for (const name of Object.keys(KNOBS) as KnobName[])
     values[name] = givenValue(name) ?? defaults[name] ?? defaultOf(name, memoryBytes);
-  const knobs = values as KnobValues;
-  if (settings.given("maxValueBytes") !== null || knobs.maxFrameBytes >= leastFrameBytes(knobs)) return knobs;
-  return { ...knobs, maxValueBytes: OLD_DEFAULT_VALUE_BYTES };
+  return values as KnobValues;
 }
 
 /** Returns the smallest frame limit that fits the largest put plus overhead: 1/16 of the put, and at least 4 KiB. */

@@ -34,7 +34,7 @@ describe("a member with authentication on, before a login", () => {
     const client = await RawClient.open(endpoint());
     try {
       client.socket.send(
-        encodeHello({ versionMin: 1, versionMax: 3, clusterId: null, clientName: "", ticket }),
+        encodeHello({ versionMin: 1, versionMax: 7, clusterId: null, clientName: "", ticket }),
       );
       const answer = decodeHelloAnswer(await client.next());
       return [answer.accepted && answer.tookTicket === true, outcome(await client.one(STALE_GET))];

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { answerQuery, withoutAppendAccess } from "../../dist/auth/queries.js";
+import { answerQuery } from "../../dist/auth/queries.js";
 import { NOT_ROOT, NO_LOGIN } from "../../dist/auth/refusals.js";
 import { ANN, ROOT, twoUsers } from "./two-users.js";
 
@@ -33,26 +33,5 @@ describe("answerQuery", () => {
   it("tells root of a missing user or role", () => {
     expect(answerQuery({ kind: "user", name: "x" }, ROOT, users)).to.include({ code: "USER_NOT_FOUND" });
     expect(answerQuery({ kind: "role", name: "x" }, ROOT, users)).to.include({ code: "ROLE_NOT_FOUND" });
-  });
-});
-
-describe("withoutAppendAccess", () => {
-  it("keeps all other permissions", () => {
-    const range = { start: Buffer.of(), end: null };
-    const { roles } = withoutAppendAccess({
-      enabled: true,
-      authRevision: 1,
-      users: [],
-      roles: [
-        {
-          name: "r",
-          permissions: [
-            { access: "append", range },
-            { access: "read", range },
-          ],
-        },
-      ],
-    });
-    expect(roles[0]?.permissions).to.deep.equal([{ access: "read", range }]);
   });
 });

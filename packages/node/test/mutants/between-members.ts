@@ -87,7 +87,6 @@ export const BETWEEN_MEMBERS: readonly Mutant[] = [
     "call.mayBeDone = changesSomething(call);\n      this.#toSend.push(call);",
     "this.#toSend.push(call);",
   ]),
-  forwarder("F10", "an older leader is sent a client", ["call.dropClient();", "void 0;"]),
   forwarder("C10", "a forwarded write gets a new number each time that it is sent", [
     "if (call.session !== this.#session.id) this.#session.add(call);",
     "this.#session.add(call);",
@@ -148,11 +147,6 @@ export const BETWEEN_MEMBERS: readonly Mutant[] = [
     "R7",
     "the ticks that an idle follower slept through are dropped",
     ["take(nowMs + EARLY_MS, this.#plannedTicks)", "take(nowMs + EARLY_MS)"],
-  ),
-  mutantsIn("frontend.ts", "pace/ticker")(
-    "0.2.0",
-    "a protocol given through lendTo misses the ticks of an idle node",
-    ["if (this.#options.parts.lendTo !== undefined) return true;", ""],
   ),
   checked("R25", "a checksum under a damaged name passes for none", [
     " || Object.values(fields).some(looksLikeChecksum)",

@@ -54,7 +54,7 @@ describe("the client address (C6, C7)", () => {
   it("truncates a long close reason at a character boundary (C6)", async () => {
     const client = await RawClient.open(endpoint);
     const versionMin = "版本".repeat(30) as unknown as number;
-    client.socket.send(encodeHello({ versionMin, versionMax: 1, clusterId: null, clientName: "test" }));
+    client.socket.send(encodeHello({ versionMin, versionMax: 7, clusterId: null, clientName: "test" }));
     const { code, reason } = await client.closed;
     expect(code).to.equal(CLOSE_PROTOCOL_ERROR);
     expect(reason).to.match(/^the lowest version is "(?:版本)+版?$/);

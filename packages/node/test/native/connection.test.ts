@@ -4,8 +4,7 @@ import {
   CLOSE_PROTOCOL_ERROR,
   DEFAULT_LIMITS,
   EncodedEvent,
-  VERSION_OF_SHARED_EVENTS,
-  VERSION_OF_WARNINGS,
+  PROTOCOL_VERSION_MAX,
   encodeHello,
   encodeLeaderNotice,
   encodeRequests,
@@ -92,7 +91,7 @@ function accepted() {
     webSocket.emit("message", frame, true);
     return take();
   };
-  const greet = (versionMax: number = VERSION_OF_WARNINGS, clusterId = "own") =>
+  const greet = (versionMax: number = PROTOCOL_VERSION_MAX, clusterId = "own") =>
     receive(encodeHello({ versionMin: 1, versionMax, clusterId, clientName: "test" }));
   return { account, connection, greet, host, receive, socket, take, webSocket, written };
 }
@@ -113,13 +112,6 @@ describe("ClientConnection", () => {
     expect(notify()).to.equal(3);
     webSocket.emit("close");
     expect(notify()).to.equal(0);
-  });
-
-  it("sends no warning to an older client", () => {
-    const { connection, greet, take } = accepted();
-    expect(greet(VERSION_OF_WARNINGS - 1)).to.deep.equal(["write"]);
-    connection.warn("CODE", "text");
-    expect(take()).to.deep.equal([]);
   });
 
   it("does not blame the client for an error of the node", () => {
@@ -176,7 +168,7 @@ describe("ClientConnection", () => {
     const { connection, host, receive } = accepted();
     const login = new Login("127.0.0.1", 5);
     Object.assign(host.dispatcher, { authority: { ofTicketAtOnce: () => login } });
-    const versionMax = VERSION_OF_WARNINGS;
+    const versionMax = PROTOCOL_VERSION_MAX;
     receive(encodeHello({ versionMin: 1, versionMax, clusterId: null, clientName: "test", ticket: "valid" }));
     expect(connection.login).to.equal(login);
   });
@@ -215,17 +207,13 @@ describe("ClientConnection", () => {
     expect(connection.unsentBytes).to.be.at.least(VALUE.length);
   });
 
-  it("sends one copy of an event for two watches only to a client that can read such a frame", () => {
-    const copiesFor = (version: number) => {
-      const { connection, greet, written } = accepted();
-      greet(version);
-      const event = new EncodedEvent({ kind: "put", ...ENTRY, previous: null });
-      for (const watchId of [1, 2]) connection.tell(watchId, [event], false);
-      connection.turnEnded();
-      return Buffer.concat(written).toString("latin1").split(VALUE.toString()).length - 1;
-    };
-    expect(copiesFor(VERSION_OF_SHARED_EVENTS)).to.equal(1);
-    expect(copiesFor(VERSION_OF_SHARED_EVENTS - 1)).to.equal(2);
+  it("sends one copy of an event for two watches", () => {
+    const { connection, greet, written } = accepted();
+    greet();
+    const event = new EncodedEvent({ kind: "put", ...ENTRY, previous: null });
+    for (const watchId of [1, 2]) connection.tell(watchId, [event], false);
+    connection.turnEnded();
+    expect(Buffer.concat(written).toString("latin1").split(VALUE.toString()).length - 1).to.equal(1);
   });
 
   it("writes no frame once the WebSocket has begun to close", () => {

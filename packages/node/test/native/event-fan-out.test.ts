@@ -42,13 +42,6 @@ function decoded(frames: readonly Buffer[]): EventsFrame[] {
   });
 }
 
-/** `isShared` lets one frame carry the events of several watches. */
-function fanOutOf({ isShared }: { isShared: boolean }): EventFanOut {
-  const fanOut = new EventFanOut(FRAME_BYTES);
-  fanOut.isShared = isShared;
-  return fanOut;
-}
-
 /** The revisions of each watch's events, in order, by watch id. */
 type RevisionsByWatch = Record<number, number[]>;
 
@@ -78,7 +71,7 @@ function addRandomRuns(fanOut: EventFanOut, below: (limit: number) => number): R
 
 describe("EventFanOut (F6)", () => {
   it("shares one frame among the watches that get identical events", () => {
-    const fanOut = fanOutOf({ isShared: true });
+    const fanOut = new EventFanOut(FRAME_BYTES);
     const [a, b] = [event(1), event(2)];
     for (const watchId of [1, 2, 3]) fanOut.add(watchId, [a, b], REVISION_ENDS);
     fanOut.add(4, [a], REVISION_ENDS);
@@ -94,7 +87,7 @@ describe("EventFanOut (F6)", () => {
   });
 
   it("shares no frame between watches whose events only begin alike", () => {
-    const fanOut = fanOutOf({ isShared: true });
+    const fanOut = new EventFanOut(FRAME_BYTES);
     const first = event(1);
     fanOut.add(1, [first, event(2)], REVISION_ENDS);
     fanOut.add(2, [first, event(3)], REVISION_ENDS);
@@ -102,21 +95,13 @@ describe("EventFanOut (F6)", () => {
   });
 
   it("keeps nothing for a watch without events", () => {
-    const fanOut = fanOutOf({ isShared: true });
+    const fanOut = new EventFanOut(FRAME_BYTES);
     fanOut.add(1, [], REVISION_ENDS);
     expect(fanOut.isEmpty).to.equal(true);
   });
 
-  it("sends a frame per watch to a client of protocol version 1, which cannot read shared frames", () => {
-    const fanOut = fanOutOf({ isShared: false });
-    const a = event(1);
-    fanOut.add(1, [a], REVISION_ENDS);
-    fanOut.add(2, [a], REVISION_ENDS);
-    expect(decoded(fanOut.take()).map(({ watchIds }) => watchIds)).to.deep.equal([[1], [2]]);
-  });
-
   it("keeps within the frame limit, however many watches share an event (C7)", () => {
-    const fanOut = fanOutOf({ isShared: true });
+    const fanOut = new EventFanOut(FRAME_BYTES);
     const large = event(1, 500);
     for (let watchId = 1; watchId <= 300; watchId += 1)
       fanOut.add(watchId * 1_000_000, [large], REVISION_ENDS);
@@ -129,7 +114,7 @@ describe("EventFanOut (F6)", () => {
 
   it("keeps each watch's events in order, with random overlaps between the watches", () => {
     const { below, replay } = seededRandom();
-    const fanOut = fanOutOf({ isShared: true });
+    const fanOut = new EventFanOut(FRAME_BYTES);
     for (let round = 0; round < 200; round += 1) {
       const added = addRandomRuns(fanOut, below);
       const received: RevisionsByWatch = {};
@@ -146,7 +131,6 @@ describe("Outbox, with events (F6)", () => {
 
   it("flushes events before a later progress mark, which promises that no older event follows", () => {
     const outbox = new Outbox(FRAME_BYTES);
-    outbox.shareEvents();
     outbox.events(1, [event(7)], REVISION_ENDS);
     outbox.events(2, [event(8)], REVISION_ENDS);
     outbox.frame(encodeWatchProgress(1, 8));
@@ -160,7 +144,6 @@ describe("Outbox, with events (F6)", () => {
 
   it("keeps events in order with the replies to cancellations before and after them", () => {
     const outbox = new Outbox(FRAME_BYTES);
-    outbox.shareEvents();
     outbox.reply(watchCancelReply(1), 0);
     outbox.events(2, [event(1)], REVISION_ENDS);
     outbox.events(3, [event(1)], REVISION_ENDS);

@@ -92,7 +92,7 @@ function setUp({ leads = true, wantsCertificates = false } = {}) {
 
 /** Sends a client's hello, and waits for the node's reaction. */
 async function greet(socket: FakeSocket): Promise<void> {
-  const hello = encodeHello({ versionMin: 1, versionMax: 1, clusterId: null, clientName: "test" });
+  const hello = encodeHello({ versionMin: 1, versionMax: 7, clusterId: null, clientName: "test" });
   const [finalBinary, masked, zeroMask] = [0x82, 0x80, Buffer.alloc(4)];
   socket.text = "";
   socket.push(Buffer.concat([Buffer.of(finalBinary, masked | hello.length), zeroMask, hello]));

@@ -35,19 +35,6 @@ class Ticks {
 const onAll = (parts: NodeParts) => ({ settings, partsOf: { n1: parts, n2: parts, n3: parts } });
 
 describe("the ticker of an idle node", () => {
-  it("calls a protocol that was given through `lendTo` on every tick, as 0.2.0 did", () => {
-    const ticks = new Ticks();
-    return simulate(onAll({ lendTo: ticks.protocol }), async () => {
-      await pause(1_000);
-      const members = await ticks.gapsWithin(500 * tickMs);
-      expect(members).to.have.length(3);
-      for (const gaps of members) {
-        expect(gaps.length).to.be.within(498, 501);
-        expect(Math.max(...gaps)).to.be.below(1.5 * tickMs);
-      }
-    });
-  });
-
   it("skips ticks, but a silent leader is still replaced within one to two election timeouts", () => {
     const ticks = new Ticks();
     return simulate(onAll({ protocols: [ticks.protocol] }), async (cluster) => {

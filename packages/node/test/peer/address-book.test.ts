@@ -22,7 +22,7 @@ function identity(name: string, more: Partial<PeerIdentity> = {}): PeerIdentity 
     members: ["n1", "n2", "n3"].map((one) => member(one)),
     membersIndex: 0,
     restored: null,
-    logFormat: 1,
+    logFormat: 14,
     ...more,
   };
 }

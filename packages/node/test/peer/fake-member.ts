@@ -14,7 +14,7 @@ import type { AnyLane, PeerHello, PeerIdentity, PeerRefusalCode } from "@raftkv/
 import { WebSocket, WebSocketServer } from "ws";
 
 export const CLUSTER_ID = "a".repeat(32);
-export const LOG_FORMAT_IN_FORCE = 7;
+export const LOG_FORMAT_IN_FORCE = 15;
 
 /** Returns the identity of a node whose server id is its name in capitals. */
 export function identityOf(name: string): PeerIdentity {

@@ -44,7 +44,7 @@ const handshakeOf = (
   members,
   membersIndex,
   restored: null,
-  logFormat: 1,
+  logFormat: 14,
 });
 
 /** Returns a configuration in which `members` vote. With null, it has no directory of names and addresses. */
@@ -123,7 +123,7 @@ describe("Formation (R21, R25)", () => {
     createDirectory(options.dataDir);
     const record = openRecord(options, false);
     const formation = new Formation(options, record, {
-      logFormat: 3,
+      logFormat: 15,
       onFormed: () => events.push("formed"),
       onMembers: () => events.push("members"),
       onRemoved: () => events.push("removed"),

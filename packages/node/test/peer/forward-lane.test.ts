@@ -7,20 +7,17 @@ import type { Dialling } from "../../dist/peer/member-lane.js";
 import { originOfSocket } from "../../dist/auth/login.js";
 
 describe("ForwardLane", () => {
-  it("does not dial a member that is disconnected, or whose version lacks forwarding", () => {
+  it("does not dial a member that is disconnected", () => {
     const untouched = new Proxy(
       {},
       { get: (_target, name) => expect.fail(`it dials, and asks for ${String(name)}`) },
     );
     const lane = new ForwardLane(untouched as Dialling, () => untouched as ForwardEnds);
-    expect([lane.open(), lane.isUnknownThere]).to.deep.equal([false, false]);
-    // The second argument is the member's version of the peer protocol. Forwarding needs version 2.
-    lane.found("127.0.0.1:0", 1);
-    expect([lane.open(), lane.isUnknownThere]).to.deep.equal([false, true]);
-    lane.found("127.0.0.1:0", 2);
+    expect(lane.open()).to.equal(false);
+    lane.found("127.0.0.1:0");
     expect(() => lane.open()).to.throw("it dials");
     lane.close();
-    expect([lane.open(), lane.isUnknownThere]).to.deep.equal([false, false]);
+    expect(lane.open()).to.equal(false);
   });
 
   it("relays no client while the member is disconnected", () => {
@@ -33,7 +30,7 @@ describe("ForwardLane", () => {
     const logger = { warn: (_facts: object, message: string) => warnings.push(message) };
     const lane = new ForwardLane(standIn({ certificates: null, logger }), () => ({}) as ForwardEnds);
     // Each attempt to dial an invalid address fails at once, with a warning.
-    lane.found("no address", 2);
+    lane.found("no address");
     expect([lane.open(), lane.open()]).to.deep.equal([false, false]);
     expect(warnings).to.have.length(1);
   });

@@ -22,7 +22,7 @@ const IDENTITY = {
   members: [],
   membersIndex: 0,
   restored: null,
-  logFormat: 1,
+  logFormat: 14,
 };
 const welcome = () => encodePeerWelcome(IDENTITY, PEER_VERSION_MAX);
 

@@ -106,7 +106,7 @@ describe("LaneConnection to a peer that disconnects right after each handshake",
       members: [],
       membersIndex: 0,
       restored: null,
-      logFormat: 1,
+      logFormat: 14,
     };
     const [port = 0] = await freePorts(1);
     const server = new WebSocketServer({ host: "127.0.0.1", port });

@@ -101,7 +101,8 @@ describe("the peer address (R25, C6)", () => {
   });
 
   it("refuses a peer whose log format is too old, and names both formats", async () => {
-    const { answer, socket } = await dial(encodePeerHello({ ...honest(), logFormat: LOG_FORMAT - 1 }));
+    const older = { ...honest(), logFormat: LOG_FORMAT - 1, runId: "a".repeat(24) };
+    const { answer, socket } = await dial(encodePeerHello(older));
     socket.terminate();
     expect(answer).to.deep.equal({
       accepted: false,

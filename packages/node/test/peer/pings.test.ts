@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { decodePing, encodeSpacePing, encodeFitnessPings } from "../../dist/peer/pings.js";
+import { decodePing, encodeSpacePing, encodeFitnessPing } from "../../dist/peer/pings.js";
 
 const hex = (digits: string): Buffer => Buffer.from(digits.replaceAll(" ", ""), "hex");
 const short = { priority: 7, isFit: true, isStopping: false, hasHungLately: true };
@@ -9,7 +9,6 @@ const runId = "b".repeat(24);
 /** Released versions send these bytes. */
 const PINGS = [
   [hex("07 05 03 0102 4000000000000000"), { kind: "fitness", fitness }],
-  [hex("07 05"), { kind: "shortFitness", fitness: short }],
   [hex("02 c000000000000000 3ff0000000000000"), { kind: "space", report }],
   [
     hex("0000000000000002 0000000000000009"),
@@ -24,9 +23,13 @@ describe("the pings between members", () => {
     for (const [bytes, ping] of PINGS) expect(decodePing("S", bytes)).to.deep.equal(ping);
   });
 
+  it("ignore the short report of fitness, which releases up to 0.12.0 send after the whole one", () => {
+    expect(decodePing("S", hex("07 05"))).to.equal(null);
+  });
+
   it("keep their bytes", () => {
-    const encoded = [...encodeFitnessPings(fitness), encodeSpacePing(report)];
-    expect(encoded).to.deep.equal(PINGS.slice(0, 3).map(([bytes]) => bytes));
+    const encoded = [encodeFitnessPing(fitness), encodeSpacePing(report)];
+    expect(encoded).to.deep.equal(PINGS.slice(0, 2).map(([bytes]) => bytes));
   });
 
   it("are ignored at any other length, or with a watermark that no log reaches", () => {

@@ -22,7 +22,7 @@ describe("PeerTransport.linkTo", () => {
     );
     const ignored = (): void => undefined;
     const formation = new Formation(options, openRecord(options, false), {
-      logFormat: 1,
+      logFormat: 14,
       onMembers: ignored,
       onFormed: ignored,
       onRemoved: ignored,

@@ -23,15 +23,18 @@ describe("findingsOf", () => {
   });
 
   it("names every member that has a hash alarm", () => {
-    const statuses = ["n1", "n2"].map((name) => ({ ...HEALTHY, name, hashAlarm: "x" }));
+    const statuses = ["n1", "n2"].map((name) => ({ ...HEALTHY, name, hashAlarm: `${name} sees x` }));
     expect(findingsOf(statuses, { nowMs: 0 }).map(findingLine).join()).to.include(
-      "alarm of n1: x; alarm of n2: x",
+      "replicas differ: n1 sees x; n2 sees x",
     );
   });
 
   for (const [changes, line] of [
     [{ diskLow: "bytes" }, /^n2 is short of disk space: .*64\.0 MiB.*raftkv admin compact/],
-    [{ diskLow: "inodes", diskFull: true }, /^alarm of n2: its disk is full: few inodes.*other programs/],
+    [
+      { diskLow: "inodes", diskFull: true },
+      /^n2 has a full disk: its disk is full: few inodes.*other programs/,
+    ],
     [{ certificateEnd: { atMs: DAY_MS, issuer: null } }, /within a week.*1970-01-02.*raftkv setup renew/],
     [{ certificateFailing: "it has expired" }, /fails a handshake: it has expired.*Correct/],
     [{ certificateKept: "no CA accepts it" }, /keeps its old certificate: no CA accepts it.*add its CA/],

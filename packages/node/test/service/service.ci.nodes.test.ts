@@ -64,27 +64,6 @@ describe("Service, the interface that a node offers to protocols", () => {
     expect(await ask(catalogRequest(1, 0))).to.include({ code: "INVALID_ARGUMENT" });
   });
 
-  it("repeats a read whose run() returns null, as in 0.2.0, but only until its deadline", async () => {
-    let endMs = Infinity;
-    let lateRuns = 0;
-    const read = (deadlineMs: number, nulls: number) =>
-      new Promise<string>((resolve) => {
-        const run = (): number | null => {
-          // One run may have passed the node's check just before the deadline.
-          if (performance.now() > endMs) lateRuns += 1;
-          if ((nulls -= 1) >= 0 && lateRuns < 2) return null;
-          resolve("answered");
-          return 0;
-        };
-        const refused = ({ code }: { code: string }): void => resolve(code);
-        cluster.connect(leader).read({ linearizable: true, deadlineMs, isLarge: true, run, refused });
-      });
-    expect(await read(0, 1)).to.equal("answered");
-    const endless = read(100, Infinity);
-    endMs = performance.now() + 100;
-    expect(await endless).to.be.oneOf(["TIMEOUT", "UNAVAILABLE"]);
-  });
-
   it("queues a client's writes beyond its share, and runs all of them later (C7)", async () => {
     const fullness: boolean[] = [];
     const connection = cluster.connect(follower, (isFull) => fullness.push(isFull));

@@ -90,20 +90,14 @@ describe("Service.vitals", () => {
       expect(await storeBytes()).to.be.above(before ?? Infinity);
     }));
 
-  it("does not ask a member of an older version (F10)", () =>
-    simulate({ nodes: 3, partsOf: { n2: { logFormat: 6 } } }, async (cluster) => {
-      await pause(2_000);
-      expect(states(await ask(cluster, "n1"))).to.deep.equal({ n1: "answered", n2: "older", n3: "answered" });
-    }));
-
-  it("lets clientsOf name the members that are too old or down as missing (F10)", () =>
-    simulate({ nodes: 3, partsOf: { n2: { logFormat: 7 } } }, async (cluster) => {
+  it("lets clientsOf name the members that are down as missing", () =>
+    simulate({ nodes: 3 }, async (cluster) => {
       await pause(2_000);
       const missing = async () =>
         (await cluster.inNode("n1", (_node, service) => clientsOf(service))).missing;
-      expect(await missing()).to.deep.equal(["n2"]);
+      expect(await missing()).to.deep.equal([]);
       cluster.kill("n3");
-      expect(await missing()).to.deep.equal(["n2", "n3"]);
+      expect(await missing()).to.deep.equal(["n3"]);
     }));
 
   it("measures a member's clock error, and converts its marks to the asking node's clock", () =>

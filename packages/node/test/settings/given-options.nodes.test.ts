@@ -1,10 +1,10 @@
 import { planCluster } from "@raftkv/kit/cluster";
 import { KNOBS, startNode } from "@raftkv/node";
-import type { Borrower, Service, NodeOptions, ResolvedNodeOptions } from "@raftkv/node";
+import type { Protocol, StartOptions, Service, NodeOptions } from "@raftkv/node";
 import { expect } from "chai";
 
 describe("startNode", () => {
-  it("fills in defaults for the knobs that an options object for an earlier version lacks", async () => {
+  it("fills in defaults for the knobs that an options object lacks", async () => {
     const nodes = await planCluster({ nodes: 1, settings: { maxAppendRecords: "7" } });
     const {
       etcdRequestBytes: _request,
@@ -14,14 +14,14 @@ describe("startNode", () => {
       walSpareSegments: _spares,
       ...older
     } = nodes.option("n1");
-    const given: NodeOptions = older;
-    const seen: ResolvedNodeOptions[] = [];
-    const lendTo = ({ options }: Service): Borrower => {
+    const given: StartOptions = older;
+    const seen: NodeOptions[] = [];
+    const protocol = ({ options }: Service): Protocol => {
       seen.push(options);
       return { leaderChanged: () => undefined, tick: () => undefined, flush: () => undefined };
     };
     try {
-      await (await startNode(given, { lendTo })).close();
+      await (await startNode(given, { protocols: [protocol] })).close();
     } finally {
       await nodes.close();
     }

@@ -1,5 +1,4 @@
 // A real `Forwarder` in a fake follower of n1. Nothing reaches a leader: the test answers each call itself.
-import { LOG_FORMAT } from "@raftkv/fsm";
 import type { CommandResult } from "@raftkv/fsm";
 import { REPLY_ERROR, memberListReply } from "@raftkv/protocol";
 import { decodeForwardCalls } from "@raftkv/protocol/peer";
@@ -47,7 +46,6 @@ export function forwardingOptions(more: Partial<ForwardingOptions> = {}): Forwar
     admission: { admit() {} },
     serveRequests() {},
     laneTo: () => null,
-    logFormatOf: () => LOG_FORMAT,
     scheduler: new Scheduler({ requests: 1, bytes: 1 }),
     onAnswered() {},
     ...more,
@@ -85,7 +83,6 @@ export class ForwardingMember {
       serving: () => ({ group: this.group, calls: "all", data: null }),
       admission: { admit: (proposal: LogProposal) => this.proposals.push(proposal) },
       laneTo: () => ({
-        isUnknownThere: false,
         open: () => this.lane.isOpen,
         send: (frame: PackedFrame) => {
           if (this.lane.takes) this.#frames.push(decodeForwardCalls(frame));

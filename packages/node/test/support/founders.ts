@@ -41,6 +41,6 @@ export const peer = (more: Partial<PeerIdentity> = {}): PeerIdentity => ({
   members: three(),
   membersIndex: 0,
   restored: null,
-  logFormat: 3,
+  logFormat: 15,
   ...more,
 });

@@ -18,7 +18,7 @@ export function optionsWith(more: Partial<NodeOptions> = {}): NodeOptions {
 
 export function peerWith(more: Partial<PeerIdentity> = {}): PeerIdentity {
   const addresses = { advertisePeer: "b:1", advertiseClient: "b:2" };
-  const cluster = { clusterId: null, members: [], membersIndex: 0, restored: null, logFormat: 1 };
+  const cluster = { clusterId: null, members: [], membersIndex: 0, restored: null, logFormat: 14 };
   return { name: "b", serverId: "B", ...addresses, ...cluster, ...more };
 }
 

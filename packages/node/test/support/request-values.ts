@@ -81,7 +81,6 @@ export class RecordingClient implements Requester, NativeSink {
   login = new Login("", 0);
   closed = false;
   isBehind = false;
-  isOld = false;
   unsentBytes = 0;
   admission: ClientAdmission;
 

@@ -39,13 +39,12 @@ export async function versionOf(
 ): Promise<number> {
   const read = (): Promise<number | Error | null> =>
     new Promise((resolve) => {
-      connection.read({
+      connection.query({
         linearizable,
         deadlineMs: PATIENCE_MS,
         isLarge: false,
-        run({ store }, leave) {
-          const version = store.get(Buffer.from(key))?.version ?? 0;
-          if (!leave.holds()) return null;
+        run: ({ store }) => store.get(Buffer.from(key))?.version ?? 0,
+        send(version) {
           resolve(version);
           return 0;
         },

@@ -3,7 +3,7 @@ import type { LocalNodes } from "@raftkv/kit/cluster";
 import type { Service, ServiceConnection } from "@raftkv/node";
 import { connectTo } from "./service-calls.js";
 
-const IDLE_BORROWER = { leaderChanged: () => undefined, tick: () => undefined, flush: () => undefined };
+const IDLE_PROTOCOL = { leaderChanged: () => undefined, tick: () => undefined, flush: () => undefined };
 
 /** A cluster that gives the test each node's `Service`, as a protocol would get it. */
 export class ServiceNodes {
@@ -18,11 +18,11 @@ export class ServiceNodes {
 
   constructor(nodes: LocalNodes) {
     this.nodes = nodes;
-    const lendTo = (node: Service) => {
+    const protocol = (node: Service) => {
       this.#lent.set(node.options.name, node);
-      return IDLE_BORROWER;
+      return IDLE_PROTOCOL;
     };
-    for (const name of nodes.names) nodes.parts.set(name, { lendTo });
+    for (const name of nodes.names) nodes.parts.set(name, { protocols: [protocol] });
   }
 
   node(name: string): Service {

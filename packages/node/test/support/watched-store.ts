@@ -129,10 +129,6 @@ export class ScriptedOutlet implements NativeSink {
   readonly #fanOut = new EventFanOut(FRAME_BYTES);
   #unsentBytes = 0;
 
-  constructor() {
-    this.#fanOut.isShared = true;
-  }
-
   get unsentBytes(): number {
     return this.reads ? 0 : this.#unsentBytes + this.#fanOut.bytes;
   }

@@ -22,7 +22,7 @@ export interface ClientLoad {
 export interface ClientLoads {
   /** The clients with the most requests come first. */
   readonly clients: readonly ClientLoad[];
-  /** The members that are down, or that run a version before 0.4.0. */
+  /** The members that are down. */
   readonly missing: readonly string[];
 }
 

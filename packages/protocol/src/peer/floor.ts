@@ -26,7 +26,7 @@ export function floorsFromWire(value: unknown): LogFloor[] {
   });
 }
 
-/** Encodes a watermark as the payload of a WebSocket ping. This is safe for older members, which ignore the payload. */
+/** Encodes a watermark as the payload of a WebSocket ping. */
 export function encodeFloorPing({ index, term }: LogFloor): Buffer {
   const bytes = Buffer.alloc(PING_BYTES);
   bytes.writeBigUInt64BE(BigInt(term), 0);

@@ -17,10 +17,9 @@ export const PEER_PATH = "/v1/peer";
 /** An upgrade header with the dialing node's name, for logs and proxies. Only the hello is authoritative. */
 export const PEER_NAME_HEADER = "x-raftkv-member";
 
+/** Version 1 is read only so that its nodes get the same refusal as all others before 0.10.0. */
 export const PEER_VERSION_MIN = 1;
 export const PEER_VERSION_MAX = 2;
-/** The first version that supports the `forward` lane. */
-export const PEER_VERSION_OF_FORWARD = 2;
 
 /** This is ample for a hello that lists the maximum number of members. */
 export const PEER_HELLO_BYTES_MAX = 64 * 1024;

@@ -15,7 +15,6 @@ export {
   PEER_PATH,
   PEER_VERSION_MAX,
   PEER_VERSION_MIN,
-  PEER_VERSION_OF_FORWARD,
   decodePeerHello,
   decodePeerWelcome,
   encodePeerHello,

@@ -3,7 +3,7 @@ import { unpackArray } from "../wire/frame-reader.js";
 import { pack } from "../wire/frame-writer.js";
 import { count, text } from "../wire/values.js";
 
-/** Path of a relayed client's WebSocket upgrade on the leader's peer address. Older nodes answer it with 421. */
+/** Path of a relayed client's WebSocket upgrade on the leader's peer address. */
 export const RELAY_PATH = "/v1/relay";
 /** The upgrade header in which the relaying member describes itself and the client. */
 export const RELAYED_HEADER = "x-raftkv-relayed";

@@ -6,9 +6,9 @@ import { count, text, tuple } from "../wire/values.js";
 /** A member asks another for its status and its last `seconds` of activity. The response echoes `poll`. */
 export type VitalsMessage = { readonly group: GroupId; readonly poll: number } & (
   | { readonly kind: "vitalsRequest"; readonly seconds: number }
-  /** Asks for the load of the member's clients, which comes in a `vitalsResponse`. It needs log format 8. */
+  /** Asks for the load of the member's clients, which comes in a `vitalsResponse`. */
   | { readonly kind: "clientsRequest" }
-  /** Asks who holds what. A member before 0.6.0 takes it for a `clientsRequest`, and answers with a list. */
+  /** Asks who holds what. */
   | { readonly kind: "holdersRequest" }
   | { readonly kind: "vitalsResponse"; readonly json: string }
 );

@@ -59,7 +59,7 @@ export class EncodedEvent {
 
 /**
  * Encodes events into as few frames of at most `frameBytes` as possible. An event above that size gets its own frame.
- * @param watchIds the recipients. More than one requires a client with VERSION_OF_SHARED_EVENTS.
+ * @param watchIds the recipients.
  * @param events the events of whole transactions, in revision order.
  * @param moreOfRevision whether the last transaction is incomplete and continues in the next call.
  */

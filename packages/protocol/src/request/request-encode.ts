@@ -17,7 +17,6 @@ import type { WireRequest } from "../op.js";
 import type { RangeRequest, SessionPlace, WatchRequest } from "./request.js";
 import { putExtraToWire } from "../transaction/extras.js";
 import {
-  isOfVersion3,
   selectionFlags,
   selectionOrder,
   txnOperations,
@@ -208,15 +207,6 @@ export function watchRequest(
 
 export function watchCancelRequest(id: number, deadlineMs: number, watchId: number): WireRequest {
   return [id, Op.watchCancel, deadlineMs, watchId];
-}
-
-/** Returns whether the request needs a node with VERSION_OF_STREAMS or later. */
-export function needsVersion3(request: WireRequest): boolean {
-  const op = request[1];
-  // Version 3 added an optional last field to put and leaseGrant. No operation from `increment` on is older than it.
-  if (op === Op.put) return request.length > 7;
-  if (op === Op.txn) return isOfVersion3([op, ...request.slice(4)]);
-  return op === Op.leaseGrant ? request.length > 4 : op >= Op.increment;
 }
 
 /** Returns an upper bound on a request's encoded size. */

@@ -62,14 +62,3 @@ export function txnOperations([compares, then, otherwise]: readonly unknown[]): 
   }
   return operations;
 }
-
-/**
- * Returns whether an encoded operation, or one nested in it, needs protocol version 3. Increments and appends do, and
- * so does a put or get with `extra`, which follows its 5 or 10 plain fields.
- */
-export function isOfVersion3(op: readonly unknown[]): boolean {
-  if (op[0] === Op.txn)
-    return (op.slice(2) as (readonly unknown[])[][]).some((ops) => ops.some(isOfVersion3));
-  if (op[0] === Op.put) return op.length > 5;
-  return op[0] === Op.range ? op.length > 10 : op[0] !== Op.delete;
-}

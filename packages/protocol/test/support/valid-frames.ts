@@ -40,9 +40,9 @@ export function validFrames(): Buffer[] {
   const kv = { key, ...entry };
   return [
     ...otherFrames(kv),
-    encodeHello({ versionMin: 1, versionMax: 1, clusterId: "c1", clientName: "app" }),
+    encodeHello({ versionMin: 7, versionMax: 7, clusterId: "c1", clientName: "app" }),
     answerHello(
-      { versionMin: 1, versionMax: 1, clusterId: null, clientName: "app" },
+      { versionMin: 7, versionMax: 7, clusterId: null, clientName: "app" },
       { clusterId: "c1", nodeName: "n1", leader, limits: DEFAULT_LIMITS, members: [] },
     ).bytes,
     encodeRequests([

@@ -8,7 +8,7 @@ import { levelFailure } from "../disk/level-failure.js";
 import { makeAllDurable } from "../disk/make-durable.js";
 import { latestPath, levelOfLatestPath, openLevel } from "../disk/open-database.js";
 import { isNote } from "../disk/pack-notes.js";
-import type { ResolvedOptions, StoreDisk } from "../options.js";
+import type { StoreOptions, StoreDisk } from "../options.js";
 import {
   ALL_ATTACHED,
   ALL_CHANGES,
@@ -29,7 +29,7 @@ interface Upgrade {
   readonly directory: string;
   readonly checkpoint: Checkpoint;
   readonly format: number;
-  readonly options: ResolvedOptions;
+  readonly options: StoreOptions;
   readonly disk: StoreDisk;
 }
 

@@ -13,7 +13,7 @@ const PAUSE_MS = 200;
 
 /** Upgrades a released cluster node by node and enables authentication, while clients with logins keep writing. */
 export async function checkUpgrade(log: (line: string) => void): Promise<void> {
-  const released = await releasedBuild(RELEASES[0]);
+  const released = await releasedBuild(RELEASES[11]);
   const nodes = await planCluster({ ...AS_DEPLOYED, nodes: 3, env: LIGHT_NODES });
   const clients: Client[] = [];
   const writers: PutLoad[] = [];
@@ -46,13 +46,6 @@ export async function checkUpgrade(log: (line: string) => void): Promise<void> {
       nodes.spawn(name);
       await nodes.ready(name);
     }
-    // The leader switches to the new log format shortly after it hears from the last upgraded member.
-    const isUpgraded = (): Promise<true | null> =>
-      root.auth.addRole("first").then(
-        () => true,
-        (error: unknown) => (codeOf(error) === "NOT_UPGRADED" ? null : Promise.reject(error)),
-      );
-    await nodes.reach("all members are upgraded", isUpgraded);
     await enableAuth(root);
     await goOn();
     await nodes.changeLeader();

@@ -1,6 +1,5 @@
-// Ordinary scripts, and the only ways in which this build may run them differently from 0.7.0.
+// Ordinary scripts, which this build must run as the last release does.
 // `./act NAME` stands for a program (see trial.ts). The script ends normally once `step` does, and `daemon` must be left alone.
-import type { Fate } from "./trial.js";
 
 export const ENDINGS = ["a normal end", "SIGTERM", "Ctrl-C", "a lost lock"] as const;
 export type Ending = (typeof ENDINGS)[number];
@@ -18,12 +17,6 @@ export interface Script {
   readonly grace?: string;
   /** A command that must succeed on this machine. */
   readonly needs?: string;
-  /** What becomes of `step` under this build, at the endings where that differs from 0.7.0. Nothing else may differ. */
-  readonly differs?: {
-    readonly before: Fate;
-    readonly at: Partial<Record<Ending, Fate>>;
-    readonly because: string;
-  };
 }
 
 const first = (ending: Ending): Ending[] => [ending, ...ENDINGS.filter((other) => other !== ending)];
@@ -40,20 +33,6 @@ const WITHOUT_CTRL_C: readonly Ending[] = ["SIGTERM", "a lost lock", "a normal e
 /** These start a session for any user but root. */
 const [SU, RUNUSER] = ["su nobody -s /bin/sh -c", "runuser nobody -s /bin/sh -c"];
 const QUIETLY = ">/dev/null 2>&1 </dev/null";
-
-const SURVIVES: Fate = { signals: "", end: "survives" };
-const STOPS: Fate = { signals: "TERM", end: "ends" };
-
-const underSu = (stopped: Fate) => ({
-  before: SURVIVES,
-  at: { SIGTERM: stopped, "Ctrl-C": { ...stopped, signals: "INT" }, "a lost lock": stopped },
-  because: "what a living su or runuser runs belongs to the job, and 0.7.0 left it running without the lock",
-});
-const IF_FORWARDED = {
-  before: STOPS,
-  at: { SIGTERM: { ...STOPS, isLate: true } },
-  because: "the trap may have passed SIGTERM on, and 0.7.0 then sent a second one after half of the grace",
-} as const;
 
 export const SCRIPTS: Readonly<Record<string, Script>> = {
   "one program": { text: "exec ./act step", endings: CTRL_C },
@@ -108,13 +87,11 @@ export const SCRIPTS: Readonly<Record<string, Script>> = {
     endings: TERM,
     isBrief: true,
     needs: `${SU} true`,
-    differs: underSu(STOPS),
   },
   "a slow cleanup under runuser": {
     text: `${RUNUSER} './act step slowly; true'; true`,
     endings: WITHOUT_CTRL_C,
     needs: `${RUNUSER} true`,
-    differs: underSu({ signals: "TERM", end: "holds" }),
   },
   "a server that su has left": {
     text: `${SU} 'nohup ./act daemon ${QUIETLY} &'; ./act step`,
@@ -125,11 +102,6 @@ export const SCRIPTS: Readonly<Record<string, Script>> = {
   "a command that starts a session on a terminal": {
     text: "exec setsid sh -c './act step & wait'",
     endings: ["Ctrl-C"],
-    differs: {
-      before: SURVIVES,
-      at: { "Ctrl-C": { signals: "", end: "holds" } },
-      because: "the command's session is the job, and 0.7.0 signalled only its leader",
-    },
   },
   "a service that traps SIGTERM, with a server in the foreground": {
     // `act` changes its own input, and `timeout` keeps the shell's.
@@ -143,14 +115,12 @@ export const SCRIPTS: Readonly<Record<string, Script>> = {
     endings: TERM,
     under: ["lock", "config run", "register"],
     grace: "6s",
-    differs: IF_FORWARDED,
   },
   "a service that traps SIGTERM, with a server in the background": {
     text: "trap 'exit 9' TERM; ./act step & wait",
     endings: LOST,
     under: ["lock", "register"],
     grace: "6s",
-    differs: IF_FORWARDED,
   },
   "a service under su": {
     text: `exec ${SU} './act step; true'`,
@@ -158,16 +128,10 @@ export const SCRIPTS: Readonly<Record<string, Script>> = {
     under: ["lock", "register"],
     grace: "1h",
     needs: `${SU} true`,
-    differs: underSu(STOPS),
   },
   "a reload": {
     text: "setsid ./act daemon & ./act step; true",
     endings: ["SIGTERM", "Ctrl-C"],
     under: ["config watch"],
-    differs: {
-      before: SURVIVES,
-      at: { SIGTERM: STOPS },
-      because: "config watch stops its command's whole job, and 0.7.0 stopped only the main process",
-    },
   },
 };

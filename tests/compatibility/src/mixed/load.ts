@@ -156,12 +156,7 @@ export function jobs(client: Client, producer: string): Workload {
  * Each step adds a user and logs in. It also logs in as an early user, whom another build may have stored (A5).
  * @param mayStayOut is true for clients before 0.4.0, whose `whoami` returns null if the login has met an election.
  */
-export function logins(
-  root: Client,
-  prefix: string,
-  connect: (login: object) => Promise<Client>,
-  mayStayOut: boolean,
-): Workload {
+export function logins(root: Client, prefix: string, connect: (login: object) => Promise<Client>): Workload {
   const whoami = async (at: number): Promise<string | null> => {
     const client = await connect({ user: `${prefix}${at}`, password: `password ${at}` });
     try {
@@ -171,8 +166,7 @@ export function logins(
     }
   };
   const logIn = async (at: number): Promise<void> => {
-    const user = (await whoami(at)) ?? (mayStayOut ? await until("a login", () => whoami(at)) : null);
-    expect(user).to.equal(`${prefix}${at}`);
+    expect(await whoami(at)).to.equal(`${prefix}${at}`);
   };
   return {
     async step(at) {

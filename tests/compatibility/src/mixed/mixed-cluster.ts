@@ -53,9 +53,9 @@ export class MixedCluster {
     await this.nodes.close();
   }
 
-  /** Returns a client from `build`, logged in as root if the build supports users. */
+  /** Returns a client from `build`, logged in as root. */
   async connect(build: Build): Promise<Client> {
-    const client = await connectWith(build, this.nodes, build.hasStreams ? ROOT_LOGIN : {});
+    const client = await connectWith(build, this.nodes, ROOT_LOGIN);
     this.#clients.push(client);
     return client;
   }

@@ -126,7 +126,7 @@ const TRANSACTION = 'version("a") = "0"\n\nput a 3\n\nget a\nput b 1\ndel c\n';
 /** Records a running node's interface: HTTP statuses, exit codes, JSON fields and metrics. */
 export async function answerFacts(build: Build): Promise<Facts> {
   const facts = new Facts();
-  const node = await (await build.load(build.hasStreams ? "@raftkv/etcd/node" : "@raftkv/node")).startNode();
+  const node = await build.startNode();
   const folder = mkdtempSync(join(tmpdir(), "raftkv-answers-"));
   try {
     const commands = build.hasStreams ? [...COMMANDS, ...LATER_COMMANDS] : [...COMMANDS];

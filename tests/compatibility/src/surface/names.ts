@@ -1,4 +1,3 @@
-import { pathToFileURL } from "node:url";
 import type { Build } from "../build.js";
 import { Facts } from "./facts.js";
 
@@ -17,17 +16,6 @@ const NO_CODE = new RegExp(
     "DOWN|NAME|OPERAND|PREFIX|REVISION|ROLE|TOKEN|USER|VALUE|SUCCESS|FAILURE",
   ].join("|")})$`,
 );
-
-/** Records the runtime exports of each entry point. */
-export async function exportFacts(build: Build): Promise<Facts> {
-  const facts = new Facts();
-  for (const { name, exports } of build.packages) facts.add(`${name} paths`, Object.keys(exports));
-  for (const { specifier, code } of build.entryPoints) {
-    const module = (await import(pathToFileURL(code).href)) as Record<string, unknown>;
-    for (const [name, value] of Object.entries(module)) facts.add(`${specifier} ${typeof value}s`, [name]);
-  }
-  return facts;
-}
 
 /** Records the environment variables that a node reads, and the keys of its settings file. */
 export async function variableFacts(build: Build): Promise<Facts> {

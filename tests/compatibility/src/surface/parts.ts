@@ -5,8 +5,7 @@ import type { Release } from "../releases.js";
 import { answerFacts } from "./answers.js";
 import { commandFacts } from "./commands.js";
 import { Facts } from "./facts.js";
-import { codeFacts, exportFacts, variableFacts } from "./names.js";
-import { typeFacts } from "./types.js";
+import { codeFacts, variableFacts } from "./names.js";
 
 export interface Part {
   readonly what: string;
@@ -21,8 +20,6 @@ function part(name: string, what: string, read: Part["read"]): Part {
 
 /** The parts of the public interface. The same code extracts them from each release and from the current build. */
 export const PARTS: readonly Part[] = [
-  part("exports", "packages, their paths and their exports", exportFacts),
-  part("types", "types, methods, arguments and options", typeFacts),
   part("commands", "commands, their arguments and their flags", commandFacts),
   part("variables", "a node's variables, and the keys of its file of settings", variableFacts),
   part("codes", "error codes and exit codes", codeFacts),

@@ -24,10 +24,8 @@ import { say, sayJson } from "../../output/output.js";
 import { clusterOptions } from "../../input/shared-options.js";
 
 const ASK_AGAIN_MS = 100;
-/** An older node lacks the route. A new cluster answers 409 for a moment, so the request is repeated all the same. */
-const NOT_UPGRADED_STATUSES = [404, 405, 409];
-const NOT_UPGRADED =
-  "a limit for the cluster needs raftkv 0.3.0 on every member; until then, use --history-keep-ms";
+/** The status of NOT_UPGRADED. A new cluster answers so for a moment, so the request is repeated all the same. */
+const NOT_UPGRADED_STATUS = 409;
 
 interface HistoryOptions extends ClusterOptions {
   readonly limit: string | undefined;
@@ -65,12 +63,12 @@ async function history(context: Context, argv: HistoryOptions): Promise<ExitCode
         else say(context, textOf(name ?? endpoint, found));
         return EXIT.done;
       }
-      wasLastAnswerNotUpgraded = NOT_UPGRADED_STATUSES.includes(status);
+      wasLastAnswerNotUpgraded = status === NOT_UPGRADED_STATUS;
       lastReason = probeReason(body) ?? lastReason;
     }
     await pause(ASK_AGAIN_MS);
   }
-  if (wasLastAnswerNotUpgraded) throw new CliError("NOT_UPGRADED", EXIT.refused, NOT_UPGRADED);
+  if (wasLastAnswerNotUpgraded) throw new CliError("NOT_UPGRADED", EXIT.refused, lastReason);
   const message = method === "GET" ? lastReason : `the limit may be unchanged: ${lastReason}`;
   throw new CliError("UNAVAILABLE", EXIT.unavailable, message);
 }

@@ -5,7 +5,7 @@ import { formatLongDuration } from "@raftkv/node/duration";
 import { keyIdOf, readBackupKeys } from "@raftkv/node/internal/light";
 import { visible } from "@raftkv/node/visible-text";
 import type { Context, ExitCode } from "@raftkv/base/command";
-import { CliError, EXIT, usageError } from "@raftkv/base/command";
+import { EXIT, usageError } from "@raftkv/base/command";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
 import type { NodeRow } from "../../connect/node-table.js";
 import { postToLeader } from "../../connect/post-to-leader.js";
@@ -18,12 +18,6 @@ const OF_SETTINGS = ["stopped", "location", "key", "retention"];
 /** Requires that the members agree, because the settings of whichever one leads become the promise. */
 function requireAgreement(rows: readonly NodeRow[]): void {
   const statuses = rows.flatMap(({ status }) => status ?? []);
-  if (statuses.some(({ backupPromise }) => backupPromise === undefined))
-    throw new CliError(
-      "NOT_UPGRADED",
-      EXIT.refused,
-      "a cluster remembers its backup only once every member runs 0.5.0",
-    );
   if (statuses.some(({ backup }) => backup) && !statuses.some(({ backupPromise }) => backupPromise))
     throw usageError(
       "the cluster has recorded no backup yet: it must reach the location, and have log format 9. See `raftkv status`",

@@ -87,7 +87,7 @@ export async function status(context: Context, argv: QueueArguments): Promise<Ex
     sayJson(context, { ...queueStatus, schedules });
     return EXIT.done;
   }
-  const { done, name, oldestWaitingMs, outdatedWorkers, paused, waiting, workers } = queueStatus;
+  const { done, name, oldestWaitingMs, paused, waiting, workers } = queueStatus;
   const oldest = waiting === 0 ? null : formatDuration(Math.round(oldestWaitingMs));
   const row = [name, ...STATES.map((state) => queueStatus[state]), done, oldest, workers, paused];
   await sayTable(context, ["name", ...STATES, "done", "oldest", "workers", "paused"], [row]);
@@ -98,8 +98,6 @@ export async function status(context: Context, argv: QueueArguments): Promise<Ex
       `the rate of ${max} in ${formatLongDuration(perMs)} is used up, so the jobs wait until ${momentOf(untilMs)}`,
     );
   }
-  if (outdatedWorkers > 0)
-    sayHint(context, `${outdatedWorkers} of the workers run 0.3.0, and ignore a pause and a rate`);
   const rows = schedules.map((schedule) => [
     cellOf(schedule.name),
     schedule.overlap === false ? `${schedule.cron} (no overlap)` : schedule.cron,

@@ -16,7 +16,7 @@ export interface Report {
   /** Whether a copy that has exited had stayed up. One that cannot even start may be on a broken machine. */
   readonly wasUp?: boolean;
   readonly why?: string | undefined;
-  /** The digest with which the copy was last up. Copies of 0.7.0 report neither this field nor the following ones. */
+  /** The digest with which the copy was last up. */
   readonly lastUp?: string | undefined;
   /** The cluster's revision when the copy began. */
   readonly began?: number;

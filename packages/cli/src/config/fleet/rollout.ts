@@ -74,14 +74,11 @@ export async function lookAt(client: Client, { copies: least, lock, prefix }: Wa
   const line = entries.filter(({ key }) => key.length === lock.length + 15 && LOCK_ENTRY.test(key));
   const behind = live.filter(({ isNewest, state }) => !isNewest || state !== "up").length;
   const lacks: [boolean, string][] = [
-    [
-      live.length === 0,
-      `no copy of ${prefix} is registered under the lock ${lock}: check both names. Copies of 0.6.0 do not register`,
-    ],
+    [live.length === 0, `no copy of ${prefix} is registered under the lock ${lock}: check both names`],
     [live.length < (least ?? 0), `only ${live.length} of ${least} copies can be seen`],
     [
       mark !== undefined && marker === null,
-      `the turn is with ${mark?.text()}, a copy that was stopped or killed, is cut off or runs 0.6.0, and may have failed; undo the release, or start that copy again`,
+      `the turn is with ${mark?.text()}, a copy that was stopped, killed or cut off, and may have failed; undo the release, or start that copy again`,
     ],
     [marker?.state === "failed", `the turn is with ${mark?.text()}, which has failed with ${marker?.prefix}`],
     [behind > 0, `${live.length - behind} of ${live.length} copies are up with it`],

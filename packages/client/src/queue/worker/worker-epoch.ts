@@ -6,7 +6,6 @@ import type { Lease } from "../../model/lease.js";
 import { del } from "../../model/operations.js";
 import { backoffMs } from "../../base/backoff.js";
 import type { WatchEvent } from "../../watch/event-batch.js";
-import { pauseIgnored } from "../changes.js";
 import { Claims, readVersions } from "../claims.js";
 import type { Claim } from "../claims.js";
 import { patiently, willPass } from "../../base/passing.js";
@@ -83,7 +82,6 @@ export class WorkerEpoch {
   #restUntilMs = 0;
   /** Whether the queue is paused. It is kept here so that it stays known while `#view` is null. */
   #isPaused = false;
-  #isPauseIgnored = false;
   /** Whether the next claim has already had its random wait. */
   #hasHesitated = false;
   #isReadingClock = false;
@@ -338,16 +336,8 @@ export class WorkerEpoch {
     // `queue.promote` may have begun to move any of these jobs while no watch was running, so they count as delayed.
     for (const name of names) this.#claimedJobs.delayed(name, claims.revision);
     for (const claim of claims.all()) this.#claimedJobs.claimed(claim);
-    this.#notePause(claims);
-    return { claims, backlog: new Backlog(context, claims), scheduleRunner, recovering: new Set() };
-  }
-
-  /** A worker of 0.3.0 that starts during a pause takes jobs, and only the newer workers can tell (C18). */
-  #notePause(claims: Claims): void {
-    const isIgnored = claims.isPaused && claims.outdatedWorkers > 0;
-    if (isIgnored && !this.#isPauseIgnored) this.#shared.report(pauseIgnored(claims.outdatedWorkers), null);
     this.#isPaused = claims.isPaused;
-    this.#isPauseIgnored = isIgnored;
+    return { claims, backlog: new Backlog(context, claims), scheduleRunner, recovering: new Set() };
   }
 
   #apply({ backlog, claims, scheduleRunner }: View, events: readonly WatchEvent<string>[]): void {
@@ -369,7 +359,7 @@ export class WorkerEpoch {
       backlog.claimed(claim);
     }
     backlog.apply(events);
-    this.#notePause(claims);
+    this.#isPaused = claims.isPaused;
     this.wake();
   }
 

@@ -125,7 +125,6 @@ export class Worker {
     const lease = await client.lease({ ttlSeconds, signal });
     const name = randomBytes(8).toString("hex");
     try {
-      // The value also distinguishes this worker from one of 0.3.0, which leaves it empty (C18).
       await client.put(layout.claimer + name, `${hostname()}:${process.pid}`, { lease, signal });
       const { rate } = this.#config;
       if (rate !== null)

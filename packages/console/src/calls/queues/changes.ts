@@ -2,7 +2,6 @@
 // delayed one, which makes it due now. A job's "entry" is its key under `due`, whose name contains its due time.
 import { randomBytes } from "node:crypto";
 import {
-  Claims,
   JOB_DEFAULTS,
   PRIORITIES,
   del,
@@ -11,7 +10,6 @@ import {
   jobWrites,
   pageOf,
   parsed,
-  pauseIgnored,
   promotionStep,
   put,
   readJob,
@@ -141,12 +139,7 @@ const setPause = defineCall({
   kind: "write",
   takes: { ...QUEUE_NAME, isPaused: "count" },
   async run(user, given) {
-    const key = await readQueue(user, given, async (queue) => {
-      const { outdatedWorkers } = await Claims.read(queue, {});
-      // A worker of 0.3.0 would ignore the pause in silence (C18).
-      if (given.isPaused > 0 && outdatedWorkers > 0) throw Refusal.of(pauseIgnored(outdatedWorkers));
-      return queue.layout.paused;
-    });
+    const key = await readQueue(user, given, async (queue) => queue.layout.paused);
     await commitEach(user, [given.isPaused > 0 ? put(key, "") : del(key)]);
     return {};
   },

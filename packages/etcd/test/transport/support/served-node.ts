@@ -32,7 +32,7 @@ export class ServedNode {
     const nodes = await planCluster({ nodes: 1, settings });
     const served = new ServedNode(nodes);
     nodes.parts.set("n1", {
-      lendTo: (node) => ({ guest: served.#server(node), leaderChanged() {}, tick() {}, flush() {} }),
+      protocols: [(node) => ({ handler: served.#server(node), leaderChanged() {}, tick() {}, flush() {} })],
     });
     await nodes.start();
     return served;

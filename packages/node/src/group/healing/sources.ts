@@ -9,7 +9,7 @@
 import type { ServerId } from "raft-ts";
 import { senderTimeoutMs } from "../snapshot/sender-timeout.js";
 
-/** A member that has not started streaming within this time may be down, or too old to understand the request. */
+/** A member that has not started streaming within this time may be down. */
 const ANSWER_MS = 2_000;
 /** The shortest time between requests, so that repeated refusals do not cause a busy loop. */
 const PAUSE_MS = 200;

@@ -18,7 +18,7 @@ export interface AppliedSurveyOptions {
   readonly raftStatus: () => SurveyStatus;
   /** Returns the last entry applied to the store, or null while the store is unavailable. */
   readonly applied: () => Applied | null;
-  /** Whether a member is connected and its version supports surveys. */
+  /** Whether a member is connected. */
   readonly mayAsk: (member: ServerId) => boolean;
   readonly send: (member: ServerId, message: SurveyMessage) => void;
   /** Requests a read index that is confirmed by a majority. */

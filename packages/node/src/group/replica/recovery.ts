@@ -12,7 +12,7 @@ import { DataDirectoryError } from "../../base/errors.js";
 import { standbysOf } from "../../data-dir/identity.js";
 import type { MemberRecord, NodeRecord } from "../../data-dir/node-record.js";
 import { configurationOf } from "../writes/entry-bodies.js";
-import { LEASE_BASE_FORMAT, leaseBaseEntry } from "./lease-base.js";
+import { leaseBaseEntry } from "./lease-base.js";
 
 /**
  * Builds the Raft core's restart state from the log, and checks the log against the store's checkpoint (S3, S4).
@@ -26,7 +26,6 @@ export async function recover(
   log: LogWriter,
   record: NodeRecord,
   appliedIndex: LogIndex,
-  logFormatOf: (server: string) => number | null,
   storeFormat = 0,
 ): Promise<RaftRestart> {
   // `recovered` has the log's hard state and base, and `shapes` the terms and sizes of its entries.
@@ -55,7 +54,7 @@ export async function recover(
     const place = { group: id, term: base.term, index: firstIndex };
     // A recovered cluster keeps its log format, because it cannot raise it again until its members are back (F10).
     const formatMin = record.restored?.recovers === undefined ? 0 : storeFormat;
-    const initialEntries = needsLeaseBase(record, logFormatOf)
+    const initialEntries = needsLeaseBase(record)
       ? [leaseBaseEntry(record.clusterId ?? "", place, formatMin)]
       : [];
     log.append({ group: id, hardState, base, entries: initialEntries });
@@ -87,13 +86,10 @@ export async function recover(
 /**
  * Whether a new log begins with the entry that moves a restored cluster's lease ids (F12). That entry has the
  * snapshot's term, in which no member of this cluster leads. It is the same on every founder, so the first leader
- * commits it before it grants a lease. It is left out if a founder's version is too old to apply it (F10).
+ * commits it before it grants a lease.
  */
-function needsLeaseBase(record: NodeRecord, logFormatOf: (server: string) => number | null): boolean {
-  const allSupportLeaseBase = record.members.every(
-    ({ serverId: member }) => (logFormatOf(member ?? "") ?? Infinity) >= LEASE_BASE_FORMAT,
-  );
-  return record.restored !== null && record.start === "init" && allSupportLeaseBase;
+function needsLeaseBase(record: NodeRecord): boolean {
+  return record.restored !== null && record.start === "init";
 }
 
 /** Checks that node.json and the log agree on this server's id. Under a wrong id the server could never rejoin. */

@@ -8,7 +8,7 @@ const FIRST_REPORT_MS = 1_000;
 
 /** The progress of a snapshot that this member receives. */
 export class Arrival {
-  /** This stays 0 if the sender is an earlier release. */
+  /** This is 0 until the sender's estimate arrives. */
   estimatedBytes = 0;
   readonly #logger: Logger;
   readonly #beganMs: number;

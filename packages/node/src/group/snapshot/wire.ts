@@ -7,19 +7,19 @@ import { STORE_FORMAT } from "@raftkv/store/internal";
 import { logIndex, term as toTerm } from "raft-ts";
 import type { LogIndex, ServerId, Term } from "raft-ts";
 
-/** A transfer that replaces a damaged store carries this term in place of a real one. Older versions ignore it (R26). */
+/** A transfer that replaces a damaged store carries this term in place of a real one (R26). */
 export const HEALING_TERM = toTerm(0);
 /** A `fetch` with this id asks the sender to open a stream. Its `next` is `TAKES_FILES` or `TAKES_RECORDS`. */
 export const NO_STREAM = 0;
 export const TAKES_RECORDS = 0;
-/** A receiver of 0.9.0 names the bare format. It installs files without verifying them, so it gets records (S22). */
+/** The 256 says that the receiver verifies files before it installs them, which senders require (S22). */
 export const TAKES_FILES = 256 + STORE_FORMAT;
 
 /** A `fetch`, `begin`, `chunk`, `ack` or `done` of the stream whose id is `transfer`. */
 type StreamMessage = { readonly term: Term; readonly transfer: number } & SnapshotBody;
 
 type Notice =
-  /** A receiver before 0.8.0 may write the next chunk at full speed. */
+  /** Senders up to 0.12.0 send this for the sake of older receivers. It is ignored. */
   | { readonly kind: "quiet" }
   /** The sender estimates the snapshot's size, so that the receiver can show progress. */
   | { readonly kind: "size"; readonly bytes: number }
@@ -30,9 +30,7 @@ type Notice =
   /** The member that was asked has no such snapshot, or has stopped sending it. */
   | { readonly kind: "declined" }
   /** The receiver has installed an earlier leader's snapshot, and no longer needs this leader's (R23). */
-  | { readonly kind: "installedOther" }
-  /** A member of 0.9.0 has found damage in files that it had installed. It heals from records, and needs no answer. */
-  | { readonly kind: "copyDamaged"; readonly generation: number };
+  | { readonly kind: "installedOther" };
 
 export type TransferMessage = StreamMessage | ({ readonly term: Term } & Notice);
 export type SendMessage = (to: ServerId, message: TransferMessage) => void;
@@ -47,8 +45,6 @@ export function toWire(message: TransferMessage): StreamMessage {
       return { ...head, kind: "ack", next: message.afterIndex };
     case "size":
       return { ...head, kind: "chunk", number: message.bytes, bytes: Buffer.alloc(0) };
-    case "copyDamaged":
-      return { ...head, kind: "chunk", number: message.generation, bytes: Buffer.alloc(1) };
     case "healRequest":
       return { ...head, kind: "fetch", next: message.leastIndex };
     case "declined":
@@ -65,7 +61,6 @@ export function fromWire(message: StreamMessage): TransferMessage {
       if (message.next === 0) return { term, kind: "quiet" };
       return { term, kind: "keepLog", afterIndex: logIndex(message.next) };
     case "chunk":
-      if (message.bytes.length > 0) return { term, kind: "copyDamaged", generation: message.number };
       return { term, kind: "size", bytes: message.number };
     case "fetch":
       if (term !== HEALING_TERM) return message;

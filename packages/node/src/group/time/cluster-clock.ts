@@ -1,8 +1,8 @@
-import { CALENDAR_FORMAT, CLOCK_TOLERANCE_MS } from "@raftkv/fsm";
+import { CLOCK_TOLERANCE_MS } from "@raftkv/fsm";
 import type { ClockMessage } from "@raftkv/protocol/peer";
 import type { Configuration, GroupId, ServerId } from "raft-ts";
 import type { Logger } from "../../log-lines/logger.js";
-import { agreedOffset, describeError, errorOf, isOff } from "./clock-readings.js";
+import { agreedOffset, describeError, errorOf } from "./clock-readings.js";
 import type { ClockReading, ClockReadings } from "./clock-readings.js";
 
 /** The interval at which the leader polls all clocks. A response that arrives in a later round is ignored. */
@@ -28,8 +28,7 @@ export interface ClusterClockOptions extends Clocks {
   readonly group: GroupId;
   readonly self: ServerId;
   readonly configuration: () => Configuration;
-  /** Returns the newest log format that a reachable member supports, or null if that is unknown. */
-  readonly logFormatOf: (member: ServerId) => number | null;
+  readonly reaches: (member: ServerId) => boolean;
   readonly nameOf: (member: ServerId) => string;
   readonly send: (member: ServerId, message: ClockMessage) => void;
   readonly logger: Pick<Logger, "info" | "warn">;
@@ -137,12 +136,11 @@ export class ClusterClock {
   }
 
   #ask(nowMs: number): void {
-    const { configuration, group, logFormatOf, send } = this.#options;
+    const { configuration, group, reaches, send } = this.#options;
     const { learners, outgoing, voters } = configuration();
     this.#round.askedMs = nowMs;
     for (const member of new Set([...voters, ...outgoing, ...learners])) {
-      // Skip members older than `CALENDAR_FORMAT`, which would close the connection on receiving this request.
-      if (this.#readings.has(member) || (logFormatOf(member) ?? 0) < CALENDAR_FORMAT) continue;
+      if (this.#readings.has(member) || !reaches(member)) continue;
       send(member, { kind: "clockRequest", group, sentMs: Math.floor(nowMs) });
     }
     this.#decide();
@@ -151,31 +149,13 @@ export class ClusterClock {
   /** Settles the current round as agreed or not agreed, if the responses so far are enough to tell. */
   #decide(): void {
     if (this.#round.isDecided) return;
-    const { configuration, logFormatOf } = this.#options;
-    const members = configuration();
+    const members = this.#options.configuration();
     const voters = [...new Set([...members.voters, ...members.outgoing])];
-    const cannotBePolled = (voter: ServerId): boolean => (logFormatOf(voter) ?? Infinity) < CALENDAR_FORMAT;
     const offsetMs = agreedOffset(this.#readings, members, this.#round.ownOffsetMs);
-    const lacksPollableMajority = voters.length === 1 || (offsetMs === null && voters.some(cannotBePolled));
     const haveAllResponded = voters.every((voter) => this.#readings.has(voter));
-    if (lacksPollableMajority) this.#decideByOwnClock(voters);
+    // A sole voter has nobody to agree with, so it takes its own clock.
+    if (voters.length === 1) this.#settle(this.#trustedOwnOffset());
     else if (offsetMs !== null || haveAllResponded) this.#settle(offsetMs);
-  }
-
-  /**
-   * The fallback for a leader that is the only voter, or whose voters run a version without clock requests. It takes
-   * its own clock, once all voters that can respond have done so and none disagrees.
-   */
-  #decideByOwnClock(voters: readonly ServerId[]): void {
-    const { logFormatOf } = this.#options;
-    const isResponseDue = (voter: ServerId): boolean =>
-      !this.#readings.has(voter) && (logFormatOf(voter) ?? 0) >= CALENDAR_FORMAT;
-    if (voters.some(isResponseDue)) return;
-    const contradicts = (voter: ServerId): boolean => {
-      const reading = this.#readings.get(voter);
-      return reading !== undefined && isOff(reading, this.#round.ownOffsetMs);
-    };
-    this.#settle(voters.some(contradicts) ? null : this.#trustedOwnOffset());
   }
 
   /** Returns the leader's own offset, or null if its clock jumped recently. Suspending the machine is not a jump. */

@@ -34,7 +34,7 @@ import { usageReply } from "@raftkv/protocol/internal";
 import type { ClientLoads, ListPageRequest, UsageRequest } from "@raftkv/protocol/internal";
 import { performance } from "@raftkv/base/timers";
 import { authorizeLeaseKeys, authorizeRead, rightsOf } from "../../auth/authorize.js";
-import { answerQuery, withoutAppendAccess } from "../../auth/queries.js";
+import { answerQuery } from "../../auth/queries.js";
 import { notLeader } from "../../base/refusals.js";
 import type { RequestRefusal } from "../../base/refusals.js";
 import type { ServingData } from "../../group/serving.js";
@@ -150,8 +150,7 @@ export class Reads {
         return sharingReply(request, machine, requester.login, this.#options);
       case Op.authQuery: {
         const view = answerQuery(request.query, requester.login, machine.users);
-        if ("code" in view) return view;
-        return authQueryReply(requestId, requester.isOld === true ? withoutAppendAccess(view) : view);
+        return "code" in view ? view : authQueryReply(requestId, view);
       }
       default:
         return listingReply(request, data, requester.login, context);

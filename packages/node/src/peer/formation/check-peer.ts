@@ -21,6 +21,12 @@ interface OwnState extends Roster {
   identity(): PeerIdentity;
 }
 
+/**
+ * The newest log format of 0.10.0, the oldest release whose members may run beside this one (F10). That release also
+ * brought run ids, so a peer that has one is never older, whatever format `NodeParts.logFormat` holds it to.
+ */
+const MEMBER_FORMAT_MIN = 14;
+
 export const NOT_THEIRS: PeerRefusal = {
   code: "UNKNOWN_MEMBER",
   message: "this node is not a member of that cluster",
@@ -87,6 +93,14 @@ export function checkPeer(formation: OwnState, peer: PeerIdentity): PeerRefusal 
     return {
       code: "REMOVED",
       message: `${peer.name}, server ${peer.serverId}, was removed from the cluster`,
+    };
+  }
+  if (peer.logFormat < MEMBER_FORMAT_MIN && peer.runId === undefined) {
+    return {
+      code: "UNSUPPORTED_VERSION",
+      message:
+        `${peer.name} runs raftkv 0.9.0 or older, which cannot be in one cluster with the version of ${record.name}: ` +
+        "stop all nodes, upgrade them, and start them again",
     };
   }
   if (formation.formed && peer.logFormat < formation.logFormat) {

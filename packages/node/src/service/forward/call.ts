@@ -105,12 +105,6 @@ export class WriteCall extends LeaderCall implements BudgetedWrite {
     return this.command.kind !== "leaseKeepAlive" && this.command.kind !== "sessionOpen";
   }
 
-  /** Removes the client's label, which a leader of an older version cannot decode (F10). */
-  dropClient(): void {
-    this.client = 0;
-    this.commandBytes = encodedSize(this.command, forwardedEnvelope(this));
-  }
-
   proceed(): void {
     this.caller.permitted(this);
   }

@@ -1,4 +1,4 @@
-import { MEMBER_USER, NO_SESSION, STAMPS_FORMAT } from "@raftkv/fsm";
+import { MEMBER_USER, NO_SESSION } from "@raftkv/fsm";
 import type { Command, CommandResult } from "@raftkv/fsm";
 import { ByNumber, REPLY_ERROR } from "@raftkv/protocol";
 import type { LeaderHint, Reply } from "@raftkv/protocol";
@@ -34,12 +34,10 @@ const NOT_APPLIED_HERE: RequestRefusal = {
   message: "the leader has carried it out, but this node has not applied it in time",
 };
 
-export type LeaderLane = Pick<ForwardLane, "isUnknownThere" | "open" | "send">;
+export type LeaderLane = Pick<ForwardLane, "open" | "send">;
 
 export interface ForwarderOptions extends ForwardHandlerOptions {
   readonly laneTo: (member: string) => LeaderLane | null;
-  /** Returns the newest log format that a member supports, or null if that is unknown. */
-  readonly logFormatOf: (member: string) => number | null;
 }
 
 /**
@@ -255,15 +253,8 @@ export class Forwarder {
       return;
     }
     const lane = this.#options.laneTo(leader.name);
-    if (lane?.isUnknownThere === true) this.#failForOlderLeader(leader);
-    else if (lane?.open() === true) this.#sendAll(this.#takeReady(nowMs), lane, nowMs);
+    if (lane?.open() === true) this.#sendAll(this.#takeReady(nowMs), lane, nowMs);
   };
-
-  /** A call that may have taken effect keeps waiting, because a later leader may still report its outcome. */
-  #failForOlderLeader(leader: LeaderHint): void {
-    const message = `the leader, ${leader.name}, runs an older version that takes no writes from other members: upgrade it, or move the leadership`;
-    this.#failUnsent((call) => !call.mayBeDone, unavailable(message));
-  }
 
   /** Removes and returns the calls that can be sent now. Writes that need a session stay queued until one is open. */
   #takeReady(nowMs: number): Call[] {
@@ -372,16 +363,9 @@ export class Forwarder {
     for (let bytes = 0; to < calls.length && bytes < FRAME_BYTES; to += 1) {
       const call = calls[to] as Call;
       this.#noteSent(call, this.#leader?.name ?? "");
-      if (!(call instanceof WriteCall)) continue;
-      if (typeof call.client === "string" && !this.#supportsStamps(call.sentTo)) call.dropClient();
-      bytes += call.commandBytes;
+      if (call instanceof WriteCall) bytes += call.commandBytes;
     }
     return to;
-  }
-
-  /** Whether the member's log format can record which client made a write. */
-  #supportsStamps(member: string): boolean {
-    return (this.#options.logFormatOf(member) ?? 0) >= STAMPS_FORMAT;
   }
 }
 

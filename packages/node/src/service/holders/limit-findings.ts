@@ -57,7 +57,7 @@ export function limitFindings(
     )) {
       const things = kind === "keptBytes" ? "bytes for watches and requests" : kind;
       const isOwn = kind === "connections" || kind === "keptBytes";
-      const title = `${isOwn ? name : "it"} is running out of ${things}`;
+      const title = `${isOwn ? name : "the cluster"} is running out of ${things}`;
       const who = holder === null ? "whom `raftkv top --clients` shows to root" : JSON.stringify(holder);
       const largest = held === 0 ? "" : `, and the largest holder, ${who}, has ${held}`;
       const old =
@@ -67,7 +67,6 @@ export function limitFindings(
         level: used < limit ? "warn" : "bad",
         about: isOwn ? { name, word: "crowded" } : null,
         title,
-        label: `${isOwn ? name : "the cluster"} is running out of ${things}`,
         hasHolder: true,
         reason: `${used} of ${limit} are taken (${KINDS[kind].flag})${largest}${old}${refused}`,
         advice: kind === "leases" && unowned > held ? UNOWNED_LEASES_REMEDY : KINDS[kind].remedy,

@@ -1,4 +1,3 @@
-import { CALENDAR_FORMAT } from "@raftkv/fsm";
 import { ProtocolError } from "@raftkv/protocol";
 import { encodeVitalsMessage } from "@raftkv/protocol/peer";
 import type { VitalsMessage } from "@raftkv/protocol/peer";
@@ -29,8 +28,6 @@ import type { MemberVitals, Vitals } from "./vitals.js";
 const ANSWER_TIMEOUT_MS = 400;
 /** A late report may decide a removal, so a distant or busy member gets a second poll of this length. */
 const REMOVAL_TIMEOUT_MS = 2_000;
-/** The log format of 0.4.0. An earlier version would close the connection if asked for its clients (F10). */
-const CLIENTS_FORMAT = 8;
 
 /** `wallMs` is the member's wall clock, and `nowMs` the clock of its samples and marks. */
 type Report = Vitals & { readonly wallMs: number; readonly nowMs: number };
@@ -42,7 +39,7 @@ export interface VitalsExchangeOptions {
   readonly holders: () => HoldersReport;
   readonly ledger: LoadLedger;
   readonly logger: Logger;
-  readonly peers: Pick<PeerTransport, "accepted" | "logFormatOf" | "send" | "whyUnreachable">;
+  readonly peers: Pick<PeerTransport, "accepted" | "reaches" | "send" | "whyUnreachable">;
   readonly space: Pick<DiskSpace, "hasSpare">;
   readonly clientCertificateEndMs: () => number | null;
   readonly group: () => Group | null;
@@ -56,9 +53,6 @@ export interface VitalsExchangeOptions {
  * Asks the other members for their vitals (a member's report on its status and recent load), and answers their
  * requests. Neither needs a leader or a majority. The messages use the peer connection named "snapshot", where they
  * delay neither heartbeats nor entries.
- *
- * A member's release shows in the newest log format that it supports, which `logFormatOf` returns. It returns null for
- * a member that is down.
  */
 export class VitalsExchange {
   readonly #options: VitalsExchangeOptions;
@@ -81,13 +75,6 @@ export class VitalsExchange {
       this.#ownReport(wholeSeconds).then((report) => this.#toMemberVitals(record.name, report, askedMs)),
       ...others.map((member) => this.#ask(member, wholeSeconds, timeoutMs)),
     ]);
-  }
-
-  /** Resolves with null if the member does not answer. */
-  async of(id: ServerId): Promise<Vitals | null> {
-    const member = this.#options.formation.member(id);
-    const answer = member === null ? null : await this.#ask(member, 0);
-    return answer?.state === "answered" ? answer.vitals : null;
   }
 
   /** Returns the applied index of each member that answers, and has a store that is intact and verified. */
@@ -134,7 +121,7 @@ export class VitalsExchange {
     return { clients: answers.flatMap(({ answer }) => answer ?? []).sort(byLoad), missing: missing.sort() };
   }
 
-  /** Asks every member who holds what. The answer is null if the member is late, or runs a version before 0.6.0. */
+  /** Asks every member who holds what. The answer is null if the member is late. */
   holders(): Promise<{ readonly name: string; readonly answer: HoldersReport | null }[]> {
     return this.#askAll("holdersRequest", this.#options.holders(), parseHolders);
   }
@@ -143,7 +130,7 @@ export class VitalsExchange {
     const { formation, peers } = this.#options;
     const answers = formation.members.map(async ({ name, serverId: id }) => {
       if (name === formation.record.name) return { name, answer: own };
-      const canBeAsked = id !== null && (peers.logFormatOf(serverId(id)) ?? 0) >= CLIENTS_FORMAT;
+      const canBeAsked = id !== null && peers.reaches(serverId(id));
       return { name, answer: canBeAsked ? await this.#poll(serverId(id), { kind }, parse) : null };
     });
     return Promise.all(answers);
@@ -180,11 +167,8 @@ export class VitalsExchange {
     timeoutMs?: number,
   ): Promise<MemberVitals> {
     const { peers } = this.#options;
-    const logFormat = id === null ? null : peers.logFormatOf(serverId(id));
-    if (id === null || logFormat === null)
+    if (id === null || !peers.reaches(serverId(id)))
       return { name, state: "unreachable", reason: peers.whyUnreachable(name) };
-    // 0.1.0 and 0.2.0 would close the connection on receiving the request (F10).
-    if (logFormat < CALENDAR_FORMAT) return { name, state: "older" };
     const askedMs = Date.now();
     const report = await this.#poll(serverId(id), { kind: "vitalsRequest", seconds }, parseReport, timeoutMs);
     return report === null ? { name, state: "late" } : this.#toMemberVitals(name, report, askedMs);

@@ -51,8 +51,8 @@ export type MemberVitals = { readonly name: string } & (
       /** How far the member's wall clock is certainly ahead of the asking node's. Negative if it is behind. */
       readonly clockAheadMs: number;
     }
-  /** The member is connected, but it did not answer in time, or it runs a version that cannot be asked. */
-  | { readonly state: "late" | "older" }
+  /** The member is connected, but it did not answer in time. */
+  | { readonly state: "late" }
   /** `reason` is the last error of the connection to the member, if there was one. */
   | { readonly state: "unreachable"; readonly reason: string | null }
 );

@@ -6,24 +6,19 @@ import type { DiskSpace } from "../../data-dir/disk-space.js";
 import type { Group } from "../../group/group.js";
 import type { PeerTransport } from "../../peer/transport.js";
 import type { WriteSpace } from "./admission.js";
-import { PolledSpace, UNLIMITED } from "./polled-space.js";
-import type { PolledSpaceOptions } from "./polled-space.js";
 
+/** Stands in for a report that is missing. It restricts no write, and NaN says that the store's size is unknown. */
+const UNLIMITED: SpaceReport = { level: SPACE.writes, headroomBytes: Infinity, storeBytes: NaN };
 /** A voter that lacks what was committed this long ago cannot help to commit the next write. */
 const LAG_MS = 500;
 /** A member reports again when its headroom has changed by this fraction. */
 const REPORTED_PART = 1 / 16;
 
 export interface ClusterSpaceOptions {
-  readonly disk: Pick<
-    DiskSpace,
-    "admits" | "shortage" | "level" | "headroomBytes" | "neededBytes" | "thresholds" | "spend"
-  >;
+  readonly disk: Pick<DiskSpace, "admits" | "shortage" | "level" | "headroomBytes" | "thresholds" | "spend">;
   readonly peers: Pick<PeerTransport, "reaches" | "reportSpace" | "spaceReports">;
-  readonly segmentBytes: number;
   readonly inflightBytes: () => number;
   readonly nameOf: (member: ServerId) => string;
-  readonly vitalsOf: PolledSpaceOptions["vitalsOf"];
   /** Called when the majority has less space than before. */
   readonly onLess: () => void;
 }
@@ -39,7 +34,6 @@ type Voter = SpaceReport & { readonly id: ServerId };
  */
 export class ClusterSpace implements WriteSpace {
   readonly #options: ClusterSpaceOptions;
-  readonly #polledSpace: PolledSpace;
   /** The members that can help to commit, those with most free space first. It is empty on a follower. */
   #voters: readonly Voter[] = [];
   #limitingReport = UNLIMITED;
@@ -49,7 +43,6 @@ export class ClusterSpace implements WriteSpace {
 
   constructor(options: ClusterSpaceOptions) {
     this.#options = options;
-    this.#polledSpace = new PolledSpace(options);
   }
 
   get level(): SpaceLevel {
@@ -79,7 +72,6 @@ export class ClusterSpace implements WriteSpace {
   }
 
   spend(bytes: number): void {
-    this.#polledSpace.spend(COPIES * bytes);
     this.#options.disk.spend(bytes);
   }
 
@@ -98,13 +90,8 @@ export class ClusterSpace implements WriteSpace {
 
   tick(nowMs: number, group: Pick<Group, "leads" | "status">, storeBytes: number): void {
     this.#report(storeBytes);
-    const isSampleDue = nowMs - this.#commitSamples.atMs >= LAG_MS;
-    if (!isSampleDue && this.#polledSpace.isEmpty) return;
-    if (isSampleDue) {
-      const older = this.#commitSamples.newer;
-      this.#commitSamples = { older, newer: group.status.commitIndex, atMs: nowMs };
-    }
-    this.#polledSpace.tick(nowMs, group);
+    if (nowMs - this.#commitSamples.atMs < LAG_MS) return;
+    this.#commitSamples = { older: this.#commitSamples.newer, newer: group.status.commitIndex, atMs: nowMs };
     this.count(group);
   }
 
@@ -138,7 +125,7 @@ export class ClusterSpace implements WriteSpace {
   #usableReports({ id: self, progress }: RaftStatus): Voter[] {
     const { peers } = this.#options;
     const others = progress.flatMap(({ id, matchIndex }) => {
-      const report = peers.spaceReports.get(id) ?? this.#polledSpace.reportOf(id);
+      const report = peers.spaceReports.get(id) ?? UNLIMITED;
       // A full member counts even if it lags, because its disk is then what the operator must hear of.
       const isCounted = matchIndex >= this.#commitSamples.older || report.level < SPACE.writes;
       return id !== self && peers.reaches(id) && isCounted ? [{ ...report, id }] : [];

@@ -7,7 +7,6 @@ import type { Configuration, LogBase, RaftRestart } from "raft-ts";
 import { closeWithTest, codeOf, temporaryDirectory } from "@raftkv/kit";
 import { recover } from "../../../dist/group/replica/recovery.js";
 import { newRecord } from "../../../dist/data-dir/identity.js";
-import { LEASE_BASE_FORMAT } from "../../../dist/group/replica/lease-base.js";
 import { frameOf } from "../../support/core-values.js";
 import { record as founder } from "../../support/founders.js";
 import { testDirectory } from "../../support/test-directory.js";
@@ -57,7 +56,7 @@ describe("recover, on a joining member that has only part of the log (R25)", () 
     const again = await LogWriter.open({ dir, segmentBytes: 64 * 1024 });
     try {
       const record = newRecord("n2", [], { start: "join" });
-      return await recover(GROUP, again, { ...record, membersIndex }, base.index, () => null);
+      return await recover(GROUP, again, { ...record, membersIndex }, base.index);
     } finally {
       await again.close();
     }
@@ -78,31 +77,25 @@ describe("recover, on a joining member that has only part of the log (R25)", () 
   });
 });
 
-describe("recover, at the first start of a restored founder (F10)", () => {
-  // A restored cluster begins with an entry that moves its lease ids (F12), unless a founder is too old to apply it.
-  for (const [format, entries] of [
-    [LEASE_BASE_FORMAT - 1, 0],
-    [LEASE_BASE_FORMAT, 1],
-  ] as const) {
-    it(`appends ${entries} lease-base entries if the second founder supports format ${format}`, async () => {
-      const dir = temporaryDirectory();
-      const log = await LogWriter.open({ dir, segmentBytes: 64 * 1024 });
-      try {
-        const members = founder().members.map((member, at) => ({ ...member, serverId: `${at}`.repeat(16) }));
-        const record = founder({
-          members,
-          clusterId: "c".repeat(32),
-          restored: { index: 9, term: 2, source: "backup" },
-        });
-        // The second founder's id is `N1`. The log begins after index 9, so its exclusive end is 10 while it is empty.
-        const restart = await recover(GROUP, log, record, logIndex(9), (id) => (id === N1 ? format : null));
-        expect(restart.entries.to).to.equal(10 + entries);
-      } finally {
-        await log.close();
-        rmSync(dir, { recursive: true });
-      }
-    });
-  }
+describe("recover, at the first start of a restored founder (F12)", () => {
+  it("appends the entry that moves its lease ids", async () => {
+    const dir = temporaryDirectory();
+    const log = await LogWriter.open({ dir, segmentBytes: 64 * 1024 });
+    try {
+      const members = founder().members.map((member, at) => ({ ...member, serverId: `${at}`.repeat(16) }));
+      const record = founder({
+        members,
+        clusterId: "c".repeat(32),
+        restored: { index: 9, term: 2, source: "backup" },
+      });
+      // The log begins after index 9, so its exclusive end is 10 while it is empty.
+      const restart = await recover(GROUP, log, record, logIndex(9));
+      expect(restart.entries.to).to.equal(11);
+    } finally {
+      await log.close();
+      rmSync(dir, { recursive: true });
+    }
+  });
 });
 
 describe("recover, with an existing log", () => {
@@ -126,7 +119,7 @@ describe("recover, with an existing log", () => {
     await written.close();
     const log = closeWithTest(await LogWriter.open({ dir, segmentBytes: 64 * 1024 }));
     const record = founder({ name: "n2", serverId: N1, membersIndex });
-    return codeOf(recover(GROUP, log, record, logIndex(checkpoint), () => null));
+    return codeOf(recover(GROUP, log, record, logIndex(checkpoint)));
   }
 
   it("accepts only a checkpoint between the log's base and its last entry (S3, S4)", async () => {
@@ -158,7 +151,7 @@ describe("recover, without a log", () => {
 
   async function firstStart(record: Parameters<typeof founder>[0], checkpoint: number): Promise<RaftRestart> {
     const emptyLog = closeWithTest(await LogWriter.open({ dir: testDirectory(), segmentBytes: 64 * 1024 }));
-    return recover(GROUP, emptyLog, founder(record), logIndex(checkpoint), () => null);
+    return recover(GROUP, emptyLog, founder(record), logIndex(checkpoint));
   }
 
   it("refuses a store that is older than the snapshot from which it was restored", async () => {

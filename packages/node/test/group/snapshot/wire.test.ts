@@ -11,7 +11,6 @@ const CASES: [TransferMessage, string][] = [
   [{ kind: "quiet", term: TERM }, "95 01 04 07 00 00"],
   [{ kind: "keepLog", term: TERM, afterIndex: logIndex(1) }, "95 01 04 07 00 01"],
   [{ kind: "size", term: TERM, bytes: 9 }, "96 01 03 07 00 09 c400"],
-  [{ kind: "copyDamaged", term: HEALING_TERM, generation: 9 }, "96 01 03 00 00 09 c40100"],
   [{ kind: "healRequest", term: HEALING_TERM, leastIndex: logIndex(9) }, "95 01 01 00 00 09"],
   [{ kind: "declined", term: HEALING_TERM }, "94 01 05 00 00"],
   [{ kind: "installedOther", term: TERM }, "94 01 05 07 00"],

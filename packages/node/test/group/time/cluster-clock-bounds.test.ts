@@ -19,7 +19,7 @@ function leader(...others: string[]) {
     wallMs: () => 50_000 + time.passedMs + time.jumpMs + time.suspendedMs,
     uptimeMs: () => time.passedMs + time.suspendedMs,
     monotonicMs: () => time.passedMs,
-    logFormatOf: () => 7,
+    reaches: () => true,
     nameOf: String,
     send() {},
   });

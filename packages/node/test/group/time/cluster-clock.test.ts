@@ -1,5 +1,4 @@
 import { expect } from "chai";
-import { CALENDAR_FORMAT } from "@raftkv/fsm";
 import type { GroupId, ServerId } from "raft-ts";
 import { ClusterClock } from "../../../dist/group/time/cluster-clock.js";
 import { configurationWith } from "../../support/core-values.js";
@@ -16,8 +15,6 @@ class Members {
   /** How far each member's wall clock is ahead of the true time. */
   readonly wallErrorMs: Record<string, number> = {};
   readonly down = new Set<string>();
-  /** The members that run a version without clock requests. */
-  readonly older = new Set<string>();
   /** The members that are connected, but whose responses get lost. */
   readonly silent = new Set<string>();
   /** The receiver of each clock request. */
@@ -33,10 +30,7 @@ class Members {
       group: 1 as GroupId,
       self: "a" as ServerId,
       configuration: () => configuration,
-      logFormatOf: (name) => {
-        if (this.down.has(name)) return null;
-        return this.older.has(name) ? CALENDAR_FORMAT - 1 : CALENDAR_FORMAT;
-      },
+      reaches: (name) => !this.down.has(name),
       nameOf: (name) => name,
       send: (name, { sentMs }) => {
         const wallMs = this.wallMs(name);
@@ -182,23 +176,6 @@ describe("ClusterClock (F11)", () => {
     expect(members.isAgreed).to.equal(false);
   });
 
-  it("uses the leader's clock if the other voters are too old to be asked", () => {
-    const members = new Members("abc");
-    members.older.add("b").add("c");
-    expect(members.advanceMs(3_000).worstErrorMs).to.equal(0);
-    expect([members.isAgreed, members.asked.length]).to.deep.equal([true, 0]);
-  });
-
-  it("does not fall back on the leader's clock for an older voter if a newer one contradicts it", () => {
-    const members = new Members("abcde");
-    members.older.add("e");
-    members.wallErrorMs["a"] = YEAR_MS;
-    members.advanceMs(6 * 60_000);
-    members.down.add("d");
-    expect(members.advanceMs(3_000).worstErrorMs).to.be.at.most(10);
-    expect(members.isAgreed).to.equal(false);
-  });
-
   it("never guesses a time before the log's, even if all known clocks are earlier", () => {
     const members = new Members("abc");
     members.wallErrorMs["a"] = -YEAR_MS;
@@ -234,25 +211,6 @@ describe("ClusterClock (F11)", () => {
     members.advanceMs(1_100);
     members.clock.answered("b" as ServerId, members.nowMs - 500, members.wallMs("b"));
     expect(members.isAgreed).to.equal(false);
-  });
-
-  it("follows a majority against the leader's clock, although a voter is too old to be asked", () => {
-    const members = new Members("abcde");
-    members.older.add("e");
-    members.wallErrorMs["a"] = YEAR_MS;
-    members.advanceMs(3_000);
-    expect(members.isAgreed).to.equal(true);
-    expect(members.clusterErrorMs()).to.be.within(-10, 0);
-  });
-
-  it("lets the only voter that can be asked veto the leader's clock", () => {
-    const members = new Members("abcde");
-    members.older.add("c").add("d").add("e");
-    members.wallErrorMs["a"] = YEAR_MS;
-    members.advanceMs(10);
-    expect(members.clock.isSettled, "before the response").to.equal(false);
-    members.advanceMs(10);
-    expect([members.clock.isSettled, members.isAgreed]).to.deep.equal([true, false]);
   });
 
   describe("in a cluster of one", () => {

@@ -29,7 +29,7 @@ function leader(
     uptimeMs: () => 0,
     logTimeMs: () => 10_000,
     machine: () => machine,
-    logFormatOf: () => 7,
+    reaches: () => true,
     send() {},
     ...options,
   });

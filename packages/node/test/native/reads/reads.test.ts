@@ -179,11 +179,11 @@ describe("Reads", () => {
     expect(await answerOf(readsWith({ rangeEntries: 1 }), LEASE_KEYS)).to.equal("TOO_LARGE");
   });
 
-  it("hides a lease's keys and the users from ann, and the permission to append from an old client (A3)", async () => {
+  it("hides a lease's keys and the users from ann (A3)", async () => {
     const guarded = await openSoleLeader();
     await fill(guarded);
     const range = prefixRange(Buffer.from("b/"));
-    const { ann, root } = await addUsers(
+    const { ann } = await addUsers(
       guarded,
       { access: "read", range },
       { access: "append", range: singleKey(Buffer.from("s")) },
@@ -192,17 +192,6 @@ describe("Reads", () => {
     const client = Object.assign(new RecordingClient(), { login: ann });
     for (const request of [LEASE_KEYS, { ...HEAD, op: Op.authQuery, query: { kind: "users" } } as const])
       expect(await answerOf(reads, request, client)).to.equal("PERMISSION_DENIED");
-
-    client.login = root;
-    for (const isOld of [false, true]) {
-      client.isOld = isOld;
-      const reply = await replyTo(
-        { ...HEAD, op: Op.authQuery, query: { kind: "role", name: "app" } },
-        reads,
-        client,
-      );
-      expect(JSON.stringify(reply).includes('"append"')).to.equal(!isOld);
-    }
   });
 
   it("reads the whole store only for an exact report of usage", async () => {

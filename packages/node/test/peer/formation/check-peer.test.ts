@@ -16,7 +16,7 @@ function nodeWith(fields: Partial<NodeRecord>, state: SomeOf<Formation> = {}): F
     record: own,
     members: own.members,
     formed: own.clusterId !== null,
-    logFormat: 3,
+    logFormat: 15,
     lostCluster: null,
     wantedClusterId: null,
     callers: { forbidFounding: false },

@@ -42,7 +42,7 @@ describe("Formation", () => {
       ...settings,
     };
     const node = new Formation(optionsWith(options), record(own), {
-      logFormat: 3,
+      logFormat: 15,
       onFormed: () => events.push("formed"),
       onIdentity: () => events.push("identity"),
       onMembers() {},
@@ -275,13 +275,13 @@ describe("Formation", () => {
     it("overhears a new address only from an acceptable member of its own cluster", () => {
       const overheard = (own: Partial<NodeRecord>, handshake: object) => {
         const { node } = setUp(own);
-        node.logFormatRaised(3);
+        node.logFormatRaised(15);
         node.overhear(peer({ advertisePeer: "moved:7501", ...handshake }));
         return node.runsAt("id-n2");
       };
       const withoutN2 = { ...FORMED, members: three("n2", { serverId: null }) };
       expect(overheard(FORMED, FORMED)).to.equal("moved:7501");
-      expect(overheard(FORMED, { ...FORMED, logFormat: 2 }), "an outdated version").to.equal(null);
+      expect(overheard(FORMED, { ...FORMED, logFormat: 14 }), "an outdated version").to.equal(null);
       expect(overheard(FORMED, { clusterId: null }), "an empty peer").to.equal(null);
       expect(overheard({}, { clusterId: null }), "among founders").to.equal(null);
       expect(overheard(withoutN2, FORMED), "a server that the log does not name").to.equal(null);

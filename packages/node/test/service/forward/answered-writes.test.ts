@@ -17,7 +17,7 @@ const WRITE_INDEX = logIndex(9);
  */
 async function answeredByLeader() {
   const group = followerGroup();
-  const lane = { isUnknownThere: false, open: () => true, send: () => true };
+  const lane = { open: () => true, send: () => true };
   const forwarder = new Forwarder(
     forwardingOptions({ serving: () => ({ group, calls: "all", data: null }), laneTo: () => lane }),
   );

@@ -36,18 +36,15 @@ interface Copy {
 class Follower {
   readonly outcomes: string[] = [];
   readonly clients: unknown[] = [];
-  isLeaderOld = false;
   requestsSent = 0;
   #copies: Copy[] = [];
   readonly forwarder = new Forwarder({
     serving: () => null,
-    logFormatOf: (member) => (member === "old" ? 7 : 8),
     laneTo: (to) => ({
-      isUnknownThere: this.isLeaderOld,
       open: () => true,
       send: (frame) => this.#take(to, frame),
     }),
-  } as Pick<ForwarderOptions, "serving" | "laneTo" | "logFormatOf"> as ForwarderOptions);
+  } as Pick<ForwarderOptions, "serving" | "laneTo"> as ForwarderOptions);
 
   constructor() {
     this.elect("n1", 1);
@@ -117,11 +114,9 @@ describe("Forwarder (C10)", () => {
     first = await follower.one();
   });
 
-  it("F10: sends a client's label only to a leader that can read it", async () => {
+  it("sends a client's label to the leader", async () => {
     follower.write(put("k"), "10.0.0.1 etcd");
     await follower.one();
-    follower.elect("old", 2);
-    expect(await follower.sent()).to.have.length(2);
     expect(follower.clients).to.deep.equal(["10.0.0.1 etcd to n1"]);
   });
 
@@ -182,17 +177,6 @@ describe("Forwarder (C10)", () => {
       expect(follower.outcomes).to.deep.equal(["UNAVAILABLE", "OUTCOME_UNKNOWN"]);
     });
   }
-
-  it("refuses new writes while the leader is too old for forwarding, but keeps those already sent", async () => {
-    follower.isLeaderOld = true;
-    follower.elect("n2", 2);
-    follower.write();
-    expect(await follower.sent()).to.deep.equal([]);
-    expect(follower.outcomes).to.deep.equal(["UNAVAILABLE"]);
-    follower.isLeaderOld = false;
-    follower.elect("n3", 3);
-    expect(await follower.one()).to.include({ to: "n3", number: 1 });
-  });
 
   it("refuses writes if no session can be opened, but still forwards lease renewals", async () => {
     forwarder.result(first.id, EXPIRED, 9);

@@ -29,7 +29,6 @@ function setUp() {
     }),
   );
   const lane = {
-    isUnknownThere: false,
     open: () => true,
     send(frame: PackedFrame): boolean {
       leader.onCalls(frame, wayBack);

@@ -15,12 +15,13 @@ const SHORT_MS = 100;
 /** Returns the value that a serializable read finds, or the code of its refusal. */
 function read(connection: ServiceConnection, deadlineMs: number, isLarge = false): Promise<string> {
   return new Promise((resolve) => {
-    connection.read({
+    connection.query({
       linearizable: false,
       deadlineMs,
       isLarge,
-      run({ store }) {
-        resolve(String(Buffer.from(store.get(Buffer.from("k"))?.value ?? [])));
+      run: ({ store }) => String(Buffer.from(store.get(Buffer.from("k"))?.value ?? [])),
+      send(value) {
+        resolve(value);
         return 0;
       },
       refused: ({ code }) => resolve(code),

@@ -24,8 +24,8 @@ const report = (fields = {}) => ({
   ...fields,
 });
 
-/** Builds the member a, which has applied index 1. Its peer b supports `logFormat`, and c has never started. */
-function member(logFormat: number | null = 8, more = {}) {
+/** Builds the member a, which has applied index 1. Its peer b may be connected, and c has never started. */
+function member(isConnected = true, more = {}) {
   const sent: VitalsMessage[] = [];
   const members = [
     { name: "a", serverId: "A" },
@@ -37,7 +37,7 @@ function member(logFormat: number | null = 8, more = {}) {
       formation: { record: { name: "a" }, members, member: (id: string) => (id === B ? members[1] : null) },
       peers: {
         accepted: {},
-        logFormatOf: () => logFormat,
+        reaches: () => isConnected,
         whyUnreachable: () => "down",
         send: (_to: string, _lane: string, bytes: Buffer) =>
           sent.push(decodeDataMessage(bytes) as VitalsMessage),
@@ -65,16 +65,20 @@ function member(logFormat: number | null = 8, more = {}) {
   return { answer, exchange, sent };
 }
 
+async function vitalsOfB(exchange: VitalsExchange) {
+  const [, b] = await exchange.gather(0);
+  return b?.state === "answered" ? b.vitals : null;
+}
+
 describe("VitalsExchange's polls", () => {
   const { pass } = stoppedClock();
 
-  for (const [logFormat, state] of [
-    [null, "unreachable"],
-    [6, "older"],
-    [7, "late"],
+  for (const [isConnected, state] of [
+    [false, "unreachable"],
+    [true, "late"],
   ] as const)
-    it(`lists a silent member with log format ${logFormat} as ${state} (F10)`, async () => {
-      const all = member(logFormat).exchange.gather(0);
+    it(`lists a silent member that is ${isConnected ? "" : "not "}connected as ${state}`, async () => {
+      const all = member(isConnected).exchange.gather(0);
       pass(400);
       expect((await all).map((one) => one.state)).to.deep.equal(["answered", state, "unreachable"]);
     });
@@ -91,17 +95,17 @@ describe("VitalsExchange's polls", () => {
     }
   });
 
-  it("matches each answer with its request, and asks no stranger", async () => {
+  it("matches each answer with its request", async () => {
     const { answer, exchange, sent } = member();
-    const all = Promise.all([B, B, serverId("X")].map((id) => exchange.of(id)));
+    const all = Promise.all([vitalsOfB(exchange), vitalsOfB(exchange)]);
     answer(report({ memoryBytes: 1 }), sent[0]);
     pass(400);
-    expect((await all).map((vitals) => vitals && vitals.memoryBytes)).to.deep.equal([1, null, null]);
+    expect((await all).map((vitals) => vitals && vitals.memoryBytes)).to.deep.equal([1, null]);
   });
 
   it("hides a report's secrets, and dates its samples by its own clock (A3)", async () => {
     const { answer, exchange } = member();
-    const asked = exchange.of(B);
+    const asked = vitalsOfB(exchange);
     answer(
       report({
         whyNotServing: "key x is damaged",
@@ -116,7 +120,7 @@ describe("VitalsExchange's polls", () => {
 
   it("says why it does not serve only while it does not", async () => {
     async function ownReasonWith(serving: object | null): Promise<unknown> {
-      const { exchange } = member(null, { serving: () => serving, authority: { forAnybody: String } });
+      const { exchange } = member(false, { serving: () => serving, authority: { forAnybody: String } });
       const [own] = await exchange.gather(0);
       return own?.state === "answered" ? own.vitals.whyNotServing : "no answer";
     }
@@ -139,8 +143,8 @@ describe("VitalsExchange's polls", () => {
   });
 
   it("collects valid lists of clients from the members with log format 8", async () => {
-    expect(await member(7).exchange.clients()).to.deep.equal({ clients: [], missing: ["b", "c"] });
-    const { answer, exchange, sent } = member(8);
+    expect(await member(false).exchange.clients()).to.deep.equal({ clients: [], missing: ["b", "c"] });
+    const { answer, exchange, sent } = member();
     const loads = exchange.clients();
     expect(sent).to.have.length(1);
     for (const bad of ["text", [null]]) expect(() => answer(bad)).to.throw(ProtocolError);
@@ -158,7 +162,7 @@ describe("VitalsExchange's polls", () => {
   it("fails the node only if its own report meets a bug", async () => {
     const failures: string[] = [];
     for (const error of [new Error("EMFILE"), new InvariantViolation("bug")]) {
-      const { exchange } = member(8, {
+      const { exchange } = member(true, {
         status: () => Promise.reject(error),
         onFailed: () => failures.push(error.message),
       });

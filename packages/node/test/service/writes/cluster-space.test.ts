@@ -11,24 +11,18 @@ import { configurationWith, progressAt, statusWith } from "../../support/core-va
 
 const ROOMY: SpaceReport = { level: SPACE.writes, headroomBytes: 1_000, storeBytes: NaN };
 const FULL: SpaceReport = { level: SPACE.deletes, headroomBytes: -1, storeBytes: NaN };
-const vitalsWith = (diskFreeBytes: number, { isDiskLow = false, diskFull = false } = {}) => ({
-  isDiskLow,
-  status: { diskFreeBytes, diskFull },
-});
 
-/** Builds the leader A. A follower without a report runs an earlier release, and answers polls with `older.vitals`. */
+/** Builds the leader A. */
 function leader(followers: Record<string, SpaceReport | null>, roles = {}) {
   const ids = Object.keys(followers);
   const reported: number[] = [];
   const losses = { count: 0 };
-  const older = { polls: 0, vitals: null as ReturnType<typeof vitalsWith> | Promise<null> | null };
   const unreachable = new Set(["A"]);
   const disk = {
     admits: true,
     shortage: "no bytes are free",
     level: SPACE.writes as SpaceLevel,
     headroomBytes: 160,
-    neededBytes: 100,
     thresholds: { writes: 100, deletes: 60, upkeep: 20, snapshot: 0, spare: 0 },
     spend() {},
   };
@@ -45,7 +39,6 @@ function leader(followers: Record<string, SpaceReport | null>, roles = {}) {
   const writes = { inflightBytes: 0 };
   const space = new ClusterSpace({
     disk,
-    segmentBytes: 10,
     inflightBytes: () => writes.inflightBytes,
     nameOf: (id: string) => id.toLowerCase(),
     onLess: () => (losses.count += 1),
@@ -56,17 +49,13 @@ function leader(followers: Record<string, SpaceReport | null>, roles = {}) {
       reaches: (id: string) => !unreachable.has(id),
       reportSpace: ({ headroomBytes }: SpaceReport) => reported.push(headroomBytes),
     },
-    async vitalsOf() {
-      older.polls += 1;
-      return older.vitals;
-    },
   });
   async function tick(nowMs = 0): Promise<void> {
     space.tick(nowMs, group, NaN);
     await nextTurn();
     space.count(group);
   }
-  return { disk, group, losses, older, reported, space, tick, unreachable, writes };
+  return { disk, group, losses, reported, space, tick, unreachable, writes };
 }
 
 describe("ClusterSpace's reports (W14)", () => {
@@ -89,57 +78,6 @@ describe("ClusterSpace's reports (W14)", () => {
       await tick();
       expect(space.betterLeaders(group)).to.deep.equal(better);
     }
-  });
-
-  // Writes need 110 bytes: `neededBytes` and one segment. On a full disk, deletes need 80, midway between the
-  // thresholds.
-  for (const [diskFreeBytes, diskFull, level] of [
-    [110, false, "writes"],
-    [109, false, "deletes"],
-    [79, false, "deletes"],
-    [110, true, "deletes"],
-    [80, true, "deletes"],
-    [79, true, "upkeep"],
-  ] as const)
-    it(`finds space for ${level} on an older member's ${diskFull ? "full" : "low"} disk with ${diskFreeBytes} bytes`, async () => {
-      const { older, space, tick } = leader({ B: null });
-      older.vitals = vitalsWith(diskFreeBytes, { isDiskLow: true, diskFull });
-      await tick();
-      older.vitals = null;
-      await tick(1_000);
-      expect([older.polls, space.level]).to.deep.equal([2, SPACE[level]]);
-    });
-
-  it("polls an older member early once writes have taken a sixteenth of its headroom", async () => {
-    const { older, space, tick } = leader({ B: null });
-    older.vitals = vitalsWith(480);
-    await Promise.all([tick(), tick()]);
-    // A write takes three times its size, so 10 bytes take exactly 480 / 16.
-    space.spend(10);
-    await tick(999);
-    expect(older.polls).to.equal(1);
-    space.spend(1);
-    await tick(999);
-    expect(older.polls).to.equal(2);
-  });
-
-  it("does not poll an older member again while a poll is unanswered", async () => {
-    const { older, space, tick } = leader({ B: null });
-    older.vitals = vitalsWith(480);
-    await tick();
-    older.vitals = new Promise(() => {});
-    await tick(1_000);
-    space.spend(100);
-    await tick(2_000);
-    expect(older.polls).to.equal(2);
-  });
-
-  it("does not poll a full older member early", async () => {
-    const { older, tick } = leader({ B: null });
-    older.vitals = vitalsWith(100, { isDiskLow: true });
-    await tick();
-    await tick(999);
-    expect(older.polls).to.equal(1);
   });
 
   it("has the waiting writes checked only when the majority's room falls", async () => {
@@ -194,12 +132,6 @@ describe("ClusterSpace's reports (W14)", () => {
       await tick(500);
       expect(space.level).to.equal(SPACE.deletes);
     });
-
-  it("does not poll a member that reports by itself", async () => {
-    const { older, tick } = leader({ B: ROOMY });
-    await tick();
-    expect(older.polls).to.equal(0);
-  });
 
   it("admits what the roomiest majority can store, in both halves of a joint configuration, without learners", async () => {
     for (const [roles, level] of [

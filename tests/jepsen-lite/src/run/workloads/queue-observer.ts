@@ -51,12 +51,10 @@ function checkRevision(events: readonly WatchEvent<string>[], stored: Stored): v
       if (error === PERMANENT) fail("ends an attempt after a permanent error");
       const claimer = stored.get(CLAIMERS + holder.split("/").at(-2));
       if (claimer !== undefined) {
-        // A worker of 0.3.0 leaves its key empty. It neither gives a job back nor obeys a pause.
-        const isCurrent = claimer.text() !== "";
-        if (isCurrent && kv?.text() === before.text()) continue;
+        if (kv?.text() === before.text()) continue;
         if (kv !== null) fail("takes a job from a live claim");
         const pausedAt = stored.get(PAUSE)?.createRevision ?? Infinity;
-        if (isCurrent && pausedAt < (stored.get(holder)?.createRevision ?? 0))
+        if (pausedAt < (stored.get(holder)?.createRevision ?? 0))
           fail("ends an attempt that was claimed during the pause");
         continue;
       }

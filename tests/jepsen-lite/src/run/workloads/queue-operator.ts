@@ -56,7 +56,6 @@ export async function checkTicks(client: Client, { fromMs, toMs }: { fromMs: num
   if ((await client.stream(TICKS).info()) !== null) {
     for await (const record of client.stream(TICKS).read()) {
       const [atMs = NaN, missed = NaN] = record.text().split(" ").map(Number);
-      if (Number.isNaN(atMs)) throw new Error("a worker of 0.3.0 has run a scheduled job");
       if (atMs < toMs) ticks.push({ atMs, missed });
     }
   }

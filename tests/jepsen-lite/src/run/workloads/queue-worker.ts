@@ -27,14 +27,14 @@ export interface Orders {
   readonly revokes: boolean;
   /** Makes some jobs too large for their entry. */
   readonly padding: string;
-  /** What the handler does in a current worker. A worker of 0.3.0 cannot, and treats the job like any other. */
+  /** What the handler does besides its work. */
   readonly twist: "none" | "hangs" | "postpones" | "permanent";
-  /** The job's options that a worker of 0.3.0 does not know. */
+  /** The options that give the job's entry a reserved name. */
   readonly reserved: Pick<JobOptions, "priority" | "keepMs">;
 }
 
 export interface WorkerPlan {
-  /** Whether the worker's client is that of 0.3.0. */
+  /** Whether the worker's client is that of the last release. */
   readonly isReleased: boolean;
   readonly options: WorkerOptions & { readonly ttlSeconds: number };
 }
@@ -44,13 +44,13 @@ export function startWorker(client: Client, plan: WorkerPlan, onRun: (job: Job) 
   const postponed = new Set<number>();
   const handle = async (job: Job<Orders>, tx: Stm): Promise<unknown> => {
     const { attempt, data, id } = job;
-    // A schedule's job has no orders. On 0.3.0 it would leave a time that is no number.
+    // A schedule's job has no orders.
     if (data.value === undefined) return tx.append(TICKS, [{ body: `${job.scheduledAtMs} ${job.missed}` }]);
-    const twist = plan.isReleased ? "none" : data.twist;
+    const { twist } = data;
     if (data.isShared) tx.put(TOTAL, String(Number((await tx.get(TOTAL))?.text() ?? 0) + 1));
     // The handler ignores its signal, so only the queue can keep a stale attempt from taking effect.
     if (data.workMs > 0) await pause(data.workMs);
-    tx.append(EFFECTS, [{ body: JSON.stringify({ ...data, padding: "", isReleased: plan.isReleased }) }]);
+    tx.append(EFFECTS, [{ body: JSON.stringify({ ...data, padding: "" }) }]);
     if (twist === "permanent") throw new PermanentError(PERMANENT);
     if (twist === "hangs" && attempt === 1 && plan.options.timeLimitMs !== undefined)
       await new Promise(() => {});

@@ -43,8 +43,8 @@ export const queue: Workload = {
     load.loop(random.fork(), BACKLOG.pauseMs, async () => {
       shared.waiting = (await observer.queue(QUEUE).counts().catch(unlessOfClient))?.waiting ?? 0;
     });
-    for (let at = 0; at < PRODUCERS; at += 1) produce(stage, await load.client(), shared, false);
-    if (released !== undefined) produce(stage, await load.client({}, undefined, released), shared, true);
+    for (let at = 0; at < PRODUCERS; at += 1) produce(stage, await load.client(), shared);
+    if (released !== undefined) produce(stage, await load.client({}, undefined, released), shared);
     // A revocation ends a claim without warning, and so does a pause of the real driver's process.
     const onRun = shared.mayRevoke ? () => () => {} : refuseOverlaps(stage);
     for (let workers = random.between(1, 3); workers > 0; workers -= 1) replaceWorkers(stage, onRun);
@@ -85,12 +85,9 @@ async function ended(client: Client): Promise<{ values: number[] }> {
   let shared = 0;
   if ((await client.stream(EFFECTS).info()) !== null) {
     for await (const record of client.stream(EFFECTS).read()) {
-      const effect = JSON.parse(record.text()) as Orders & { readonly isReleased: boolean };
-      const { isReleased, isShared, reserved, twist, value } = effect;
-      if (isReleased && Object.keys(reserved).length > 0)
-        throw new Error(`a worker of 0.3.0 has run the reserved job ${value}`);
-      if (!isReleased && twist === "permanent")
-        throw new Error(`job ${value} has outlived a permanent error`);
+      const effect = JSON.parse(record.text()) as Orders;
+      const { isShared, reserved, twist, value } = effect;
+      if (twist === "permanent") throw new Error(`job ${value} has outlived a permanent error`);
       values.push(value);
       if (isShared) shared += 1;
       if (reserved.keepMs !== undefined) kept.push(value);
@@ -121,13 +118,12 @@ function produce(
   { load, pauseMs, random: all }: Stage,
   client: Client,
   shared: { next: number; waiting: number; mayRevoke: boolean },
-  isReleased: boolean,
 ): void {
   const random = all.fork();
   const jobs = client.queue<Orders>(QUEUE);
   const addOne = async (own: number): Promise<void> => {
     const value = (shared.next += 1);
-    const isPlain = isReleased || random.chance(0.6);
+    const isPlain = random.chance(0.6);
     const data: Orders = {
       value,
       failures: random.pick([0, 0, 0, 1, 3]),
@@ -163,7 +159,6 @@ function produce(
 
 function drawPlan(random: Random, isReleased: boolean): WorkerPlan {
   const options = { concurrency: random.pick([1, 4, 16]), ttlSeconds: random.pick([1, 3]) };
-  if (isReleased) return { isReleased, options };
   // The shorter limit cuts off handlers that go on, and return while their successors run.
   const timeLimitMs = random.chance(0.3) ? undefined : random.pick([400, 1_000]);
   const rate = random.chance(0.5)
@@ -192,7 +187,7 @@ function replaceWorkers({ load, random: all }: Stage, onRun: (job: Job) => () =>
   });
 }
 
-/** Runs a worker of 0.3.0 for some of the time. A pause is refused while it runs, but it may start during one. */
+/** Runs a worker of the last release for some of the time. */
 function visitWithReleased(
   { load, random: all }: Stage,
   released: Library,

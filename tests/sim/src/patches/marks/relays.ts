@@ -15,7 +15,7 @@ export const RELAY_MARKS: readonly Mark[] = [
   {
     name: "a relay ends at a node that does not lead",
     file: FINDER,
-    before: 'connection.fail(new RaftKvError("UNAVAILABLE", `node ${welcome.nodeName} ${why}`));',
+    before: 'connection.fail(new RaftKvError("UNAVAILABLE", `node ${welcome.nodeName} is not the leader`));',
   },
   {
     name: "a relayed client goes direct",
