@@ -187,9 +187,7 @@ fi
 [ -z "$credentials" ] || install --mode=0600 "$folder/$shared/backup.env" "$certificates/backup.env"
 
 placed() {
-  # A machine that still has 0.4 would refuse this setting.
-  case $($raftkv --version) in 0.4.* | "raftkv 0.4."*) unknown='/^backup-verify-ms:/d' ;; *) unknown= ;; esac
-  sed -e "$unknown" -e "/^data-dir:/s|\${configDir}/data|$data|" -e "s|\${configDir}|$certificates|" "$folder/raftkv.yaml"
+  sed -e "/^data-dir:/s|\${configDir}/data|$data|" -e "s|\${configDir}|$certificates|" "$folder/raftkv.yaml"
 }
 
 backup=$(backup_in "$folder/raftkv.yaml")

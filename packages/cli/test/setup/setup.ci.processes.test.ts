@@ -93,19 +93,6 @@ describe("raftkv setup", () => {
     expect(allFiles()).to.deep.equal(before);
   }
 
-  it("writes an install.sh that omits backup-verify-ms on a machine with raftkv 0.4", async () => {
-    await setup("n1=192.0.2.1 --backup-to /mnt/backups");
-    const folder = at("nodes/n1");
-    const [placed] = /^placed\(\)[^]*?^}/m.exec(readFileSync(join(folder, "install.sh"), "utf8")) ?? [];
-    const settingsFor = (version: string): string =>
-      execFileSync("sh", ["-c", `says() { echo ${version}; }; raftkv=says folder=.\n${placed}\nplaced`], {
-        cwd: folder,
-        encoding: "utf8",
-      });
-    expect(settingsFor("0.4.0")).to.contain("backup-to:").and.not.contain("backup-verify-ms:");
-    expect(settingsFor("0.5.0")).to.contain("backup-verify-ms:");
-  });
-
   it("writes folders that work wherever they are copied, and keeps the keys private", async () => {
     expect(await setup(THREE)).to.contain("  raftkv-setup/nodes/null/install.sh root@2001:db8::3\n");
     const copy = join(cwd(), "else where");
