@@ -87,7 +87,7 @@ describe("the style check", () => {
     "// oxlint-disable-next-line no-restricted-imports -- I know better": /switches off an import boundary/,
     "// oxlint-disable-next-line eqeqeq": /switches off lint without/,
     "/* eslint-disable */": /switches off lint without/,
-    'import type { Node } from "@raftkv/node/internal";': /may import only @raftkv\/store, raft-ts,/,
+    'import type { Node } from "@raftkv/node";': /may import only @raftkv\/store, raft-ts,/,
     'await import("../../raft/dist/index.js");': /only by name/,
     "// @ts-ignore": /switches off the compiler/,
     "// TODO: later": /leaves something for later/,

@@ -74,7 +74,7 @@ describe("the root hook (J: nothing that fails may vanish)", () => {
     }
   });
 
-  const testing = JSON.stringify(new URL("../../packages/node/dist/testing.js", import.meta.url));
+  const testing = JSON.stringify(new URL("../../packages/node/dist/index.js", import.meta.url));
   const starts = `import { execFile, spawnSync } from "node:child_process";
     it("node", async () => (await (await import(${testing})).startNode()).close());
     it("spawnSync", () => void spawnSync("true"));

@@ -1,8 +1,13 @@
 import { Namespace } from "@raftkv/protocol";
 import { invalid } from "./base/invalid.js";
-import type { CatalogChangeReply, CatalogReply, CompactReply, LeaseInfo } from "@raftkv/protocol";
-import type { RouteChange } from "@raftkv/protocol";
-import type { ClientLoads } from "@raftkv/protocol/internal";
+import type {
+  CatalogChangeReply,
+  CatalogReply,
+  ClientLoads,
+  CompactReply,
+  LeaseInfo,
+  RouteChange,
+} from "@raftkv/protocol";
 import { APPENDER_OPTIONS, Appender } from "./kv/appender.js";
 import type { AppenderOptions } from "./kv/appender.js";
 import { Auth } from "./admin/auth.js";

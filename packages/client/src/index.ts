@@ -10,13 +10,11 @@ export { Appender, type AppendCallback, type AppenderOptions } from "./kv/append
 export { Auth, type Access, type AuthStatus, type EnableAuthOptions } from "./admin/auth.js";
 export type { Quota, QuotaLimits, QuotaTarget, Quotas } from "./admin/quotas.js";
 export type { Usage, UsageOptions } from "./admin/usage.js";
-export type { ClientLoads } from "@raftkv/protocol/internal";
+export type { ClientLoads } from "@raftkv/protocol";
 export type { Password } from "./options/credentials.js";
 export { KeyValue, type KeyValueJson } from "./model/key-value.js";
 export { Lease, type AttachOptions, type LeaseOptions } from "./model/lease.js";
 export {
-  LEASE_MARGIN_PERCENT,
-  LEASE_MARGIN_PERCENT_MAX,
   LeaderLeases,
   type LeaderLeaseSettings,
   type LeaderLeasesOnOptions,
@@ -108,7 +106,6 @@ export type { ConnectOptions, DeleteOptions, GetOptions, RequestOptions } from "
 export type { CountOptions, RangeOptions, RangeResult } from "./kv/range-query.js";
 export type { Catalog, DeleteResult, IncrementResult, LeaseStatus, PutResult } from "./model/results.js";
 export type { TlsOptions } from "./options/tls-options.js";
-export { dialErrorOf, tlsErrorOfAnswer } from "./transport/dial-errors.js";
 export {
   ERRORS,
   ProtocolError,

@@ -1,7 +1,7 @@
 // A "call" is a request from the console's page to its node. It takes and returns a JSON object. Keys and values are
 // "byte strings", which have one character for each byte.
 import type { ServerResponse } from "node:http";
-import { bodiesOf } from "@raftkv/node/internal";
+import { bodiesOf } from "@raftkv/node";
 import type { Limits } from "@raftkv/protocol";
 import { Refusal } from "./replies.js";
 import type { ConsoleUser } from "./console-user.js";
@@ -40,7 +40,7 @@ export function defineCall<const Takes extends Fields, Result>(
   return call;
 }
 
-export { byteString } from "@raftkv/protocol/internal";
+export { byteString } from "@raftkv/protocol";
 
 /** Reads and checks the body of a request. @throws {Refusal} INVALID_ARGUMENT, TOO_LARGE or OVERLOADED. */
 export async function argumentsOf(

@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Command, CommandResult, Rights, Viewer } from "@raftkv/fsm";
 import type { AccessLevel, Login, Read, Service, ServiceConnection, ServiceData } from "@raftkv/node";
-import { refusalOf } from "@raftkv/node/console";
+import { refusalOf } from "@raftkv/node";
 import { REPLY_ERROR } from "@raftkv/protocol";
 import type { Compare, Reply, TxnOp, WireRequest } from "@raftkv/protocol";
 import { Refusal } from "./replies.js";

@@ -1,7 +1,7 @@
 // These checks keep other sites away from the console, which trusts its visitor's network access and certificate.
 import type { IncomingMessage } from "node:http";
 import type { Service } from "@raftkv/node";
-import { UNKNOWN_HOST, hostOf, isLoopback, isOwnHost } from "@raftkv/node/console";
+import { UNKNOWN_HOST, hostOf, isLoopback, isOwnHost } from "@raftkv/node";
 import { Refusal } from "./replies.js";
 
 /** The default depends on whether users are on, which can change while the node runs. */

@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Protocol, Service } from "@raftkv/node";
-import { addressLimits, formatHostPort, openFilesMax, withinFiles } from "@raftkv/node/console";
+import { addressLimits, formatHostPort, openFilesMax, withinFiles } from "@raftkv/node";
 import { CallBudget } from "./budget.js";
 import { argumentsOf } from "./call.js";
 import type { Call } from "./call.js";

@@ -47,11 +47,12 @@ export {
   CALENDAR_FORMAT,
   LOG_FORMAT,
   LOG_FORMAT_BASE,
+  QUOTAS_FORMAT,
   STAMPS_FORMAT,
   STREAMS_FORMAT,
   demandKnownFormat,
 } from "./command/log-format.js";
-export { formatOf } from "./command/command-kinds.js";
+export { COMMAND_KINDS, formatOf } from "./command/command-kinds.js";
 export type { CommandResult, OpResult, RefusalCode, Refused, TxnOutcome } from "./command/result.js";
 export { DEFAULT_SETTINGS, DEFAULT_STREAMS_MAX } from "./state/settings.js";
 export type { Settings } from "./state/settings.js";
@@ -65,10 +66,13 @@ export { readResult, writeResult } from "./command/result-codec.js";
 export { needsUser } from "./auth/authorize-entry.js";
 export { NOT_ROOT, NO_LOGIN } from "./auth/rights.js";
 export type { Rights } from "./auth/rights.js";
-export { MEMBER_USER, ROOT } from "./auth/users.js";
+export { MEMBER_USER, ROOT, Users } from "./auth/users.js";
 export type { User, UsersView } from "./auth/users.js";
 export type { Secret, UsersChange } from "./auth/users-change.js";
 export { DUE_MARKS_FROM, HANDLES_FROM, dueTimeOf } from "./state/lease-numbers.js";
 export { splitLabel } from "./past/authors.js";
 export type { ClientRef } from "./past/authors.js";
 export type { Viewer } from "./past/stamps.js";
+export { Holdings, clientHolder, ownerOfHolder, userHolder } from "./sharing/holdings.js";
+export type { Holder, HoldingsView } from "./sharing/holdings.js";
+export type { Held, HeldKind, SharingView } from "./sharing/sharing.js";

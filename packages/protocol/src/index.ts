@@ -81,9 +81,8 @@ export {
   type MemberRole,
   type MembersChange,
 } from "./cluster/members.js";
-export type { KeyValue } from "./reply/key-value-columns.js";
+export type { FrameKeyValues, KeyValue, KeyValueColumns } from "./reply/key-value-columns.js";
 export { COLUMNS } from "./reply/key-value-columns.js";
-export type { FrameKeyValues, KeyValueColumns } from "./reply/key-value-columns.js";
 export { Namespace } from "./namespace.js";
 export { Op, REPLY_ERROR } from "./op.js";
 export { historyReply, revisionAtReply, undoCheckReply, undoReply } from "./past/past-replies.js";
@@ -104,6 +103,7 @@ export type { WireReply, WireRequest } from "./op.js";
 export { decodeNodeFrame, type NodeFrame } from "./reply/reply-decode.js";
 export {
   CERTIFICATE_REFUSED,
+  explained,
   isHangUp,
   tlsFaultOf,
   tlsFaultOfAnswer,
@@ -132,3 +132,33 @@ export {
   type WatchEvent,
   type WatchEvents,
 } from "./reply/watch-frame.js";
+export { ByteQueue } from "./wire/byte-queue.js";
+export { byLoad, loadBetween, usageReply, usageRequest } from "./cluster/usage.js";
+export type { ClientLoad, ClientLoads, UsageFigures, WireUsage } from "./cluster/usage.js";
+export type { ListPageRequest, QuotaChangeRequest, UsageRequest } from "./request/request.js";
+export { OP_KINDS, opNamesOf } from "./op-kinds.js";
+export { WORDING } from "./wording.js";
+export {
+  QUOTA_LIMITS,
+  QUOTA_NAME_BYTES_MAX,
+  listPageReply,
+  quotaChangeReply,
+  quotaChangeRequest,
+} from "./cluster/quotas.js";
+export type {
+  ListOp,
+  ListPage,
+  OwnedLeases,
+  Owner,
+  QuotaChange,
+  QuotaFigures,
+  QuotaLimit,
+  QuotaOutcome,
+  QuotaScope,
+  QuotaStatus,
+} from "./cluster/quotas.js";
+export { quotaMessage, sharingMessage } from "./cluster/quota-messages.js";
+export { HELD_KINDS, byHoldings, holdersTogether } from "./cluster/holders.js";
+export type { HeldKind, HolderRow } from "./cluster/holders.js";
+export { LEASE_DIGITS, namesLease } from "./lock-keys.js";
+export { byteString, isCount } from "./wire/values.js";

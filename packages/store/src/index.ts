@@ -2,9 +2,13 @@ export type { PlacedPut } from "./memory/change-memory.js";
 export type { ChangeList, ChangesLimit } from "./read/change-list.js";
 export { levelTableBlocks, verifyStoreFiles } from "./leveldb/level-files.js";
 export type { LevelBlock } from "./leveldb/level-files.js";
-export { CheckpointFormatError, peekCheckpoint } from "./checkpoint/checkpoint-file.js";
+export {
+  CheckpointFormatError,
+  STAMPED_FORMAT as STORE_FORMAT,
+  peekCheckpoint,
+} from "./checkpoint/checkpoint-file.js";
 export type { Checkpoint } from "./checkpoint/checkpoint-file.js";
-export type { SmallState } from "./checkpoint/small-state.js";
+export type { SmallState, SmallStateSlices } from "./checkpoint/small-state.js";
 export { EVERY_KEY, hashSmallState, hashWhole } from "./read/contents-hash.js";
 export type { HashedPart, KeysPart } from "./read/contents-hash.js";
 export type { WhenDurable } from "./checkpoint/checkpointer.js";
@@ -26,7 +30,7 @@ export type { FileSystemSpace } from "./disk/file-system-space.js";
 export type { KeyRange } from "@raftkv/base";
 export type { Change, KeyValue } from "./record/key-value.js";
 export type { Order } from "./memory/memtable-scan.js";
-export { levelFailure } from "./disk/level-failure.js";
+export { isUnreadable, levelFailure } from "./disk/level-failure.js";
 export type { LeaseKeys, LoadedKey, LoadedRange } from "./read/loaded-range.js";
 export type { LeaseMark, LeaseMarks, LeaseSpan } from "./read/lease-marks.js";
 export type { MutationBatch } from "./mutation-batch.js";
@@ -46,7 +50,6 @@ export type { SnapshotReader } from "./snapshot/snapshot-reader.js";
 export { receiveSnapshot } from "./snapshot/snapshot-writer.js";
 export type { SnapshotWriter } from "./snapshot/snapshot-writer.js";
 export { collectState } from "./checkpoint/small-state.js";
-export type { SmallStateSlices } from "./checkpoint/small-state.js";
 export { Store } from "./store.js";
 export type { AttachedGroup } from "./attached-group.js";
 export type { Mutation, PrefixDeletion } from "./mutations.js";
@@ -55,3 +58,8 @@ export type { Stamp } from "./record/stamp.js";
 export type { Version } from "./record/version.js";
 export { parseFsmSyncMode } from "./sync-mode.js";
 export type { FsmSyncMode } from "./sync-mode.js";
+export { isCopyChunk } from "./copy/copy-chunk.js";
+export type { CopyReader } from "./copy/copy-reader.js";
+export { CopyWriter } from "./copy/copy-writer.js";
+export { verifyIfMarked } from "./copy/verify-copy.js";
+export { hasPassed } from "./disk/file-system.js";

@@ -1,6 +1,6 @@
 // `raftkv recover` makes a new cluster from a survivor of a lost majority, and brings the other members back to it.
 import { keyOf, parseNodeOptions } from "@raftkv/node/configuration";
-import type * as NodePackage from "@raftkv/node/internal";
+import type * as NodePackage from "@raftkv/node";
 import { shellWord, visible } from "@raftkv/node/visible-text";
 import type { Argv } from "yargs";
 import type { Chosen, Context, ExitCode, Heading } from "@raftkv/base/command";
@@ -188,7 +188,7 @@ async function runRecover(context: Context, argv: RecoverArguments): Promise<Exi
   if (argv.drillPort !== undefined && !argv.drill) throw usageError("--drill-port needs --drill");
   await withNodeErrors(async () => {
     const options = parseNodeOptions(raw, context.env);
-    const job = { context, argv, options, config, node: await import("@raftkv/node/internal") };
+    const job = { context, argv, options, config, node: await import("@raftkv/node") };
     await (argv.rejoin === undefined ? recover(job) : rejoin(job, argv.rejoin)).catch(
       (error: Error & { code?: string }) => {
         if (error.code === "WAL_LOCKED")

@@ -1,6 +1,6 @@
 // An export reads either a running cluster or a snapshot's store.
 import type { Client, KeyValue, StreamInfo } from "@raftkv/client";
-import type { Replay } from "@raftkv/node/internal";
+import type { Replay } from "@raftkv/node";
 import { chunksOf, countOrdinary, isIn, overlap, streamsIn } from "./chunks.js";
 import type { Span } from "./chunks.js";
 import { Lifetimes } from "./lifetimes.js";

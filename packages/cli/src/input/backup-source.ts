@@ -4,8 +4,8 @@ import { createReadStream, existsSync, mkdtempSync, readdirSync, statSync } from
 import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import type * as NodePackage from "@raftkv/node/internal";
-import type { ClusterBackup, Fetched, Point, Work } from "@raftkv/node/internal";
+import type * as NodePackage from "@raftkv/node";
+import type { ClusterBackup, Fetched, Point, Work } from "@raftkv/node";
 import { locationOf } from "@raftkv/node/internal/light";
 import { visible } from "@raftkv/node/visible-text";
 import type { Argv } from "yargs";
@@ -74,7 +74,7 @@ export async function withCatalog<T>(
   ) => Promise<T>,
   depth: "names" | "sizes" = "names",
 ): Promise<T> {
-  const node = await import("@raftkv/node/internal");
+  const node = await import("@raftkv/node");
   const list = (url: string): Promise<ClusterBackup[]> => {
     const location = new node.RetryingLocation(node.openLocation(url, context.env));
     return node.catalogOf(location, depth).finally(() => location.close());
@@ -277,7 +277,7 @@ export async function withStoreOf<T>(
 ): Promise<T> {
   const dataDir = resolve(context.cwd, argv.location);
   if (point === null && existsSync(join(dataDir, "node.json"))) {
-    const { withNodeState } = await import("@raftkv/node/internal");
+    const { withNodeState } = await import("@raftkv/node");
     context.err.write(
       "taking the end of this node's log, whose last writes may never have been acknowledged\n",
     );
@@ -301,7 +301,7 @@ export async function withStoreOf<T>(
 }
 
 async function replayFile(context: Context, path: string, directory: string): Promise<NodePackage.Replay> {
-  const { Replay } = await import("@raftkv/node/internal");
+  const { Replay } = await import("@raftkv/node");
   const progress = bytesProgress(context, "reading");
   const total = statSync(path).size;
   let done = 0;

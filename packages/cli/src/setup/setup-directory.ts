@@ -147,7 +147,7 @@ export async function addClient({ directory, lifetimeMs }: Target, user: string)
 
 /** Returns the members that are running from their folders in the directory. */
 export async function runningIn(directory: string, members: readonly Machine[]): Promise<string[]> {
-  const { requireStopped } = await import("@raftkv/node/internal");
+  const { requireStopped } = await import("@raftkv/node");
   const running: string[] = [];
   for (const { name } of members) {
     const dataDir = join(directory, "nodes", name, "data");

@@ -1,13 +1,12 @@
-import { Op } from "@raftkv/protocol";
-import type { Namespace } from "@raftkv/protocol";
-import { QUOTA_LIMITS, QUOTA_NAME_BYTES_MAX } from "@raftkv/protocol/internal";
+import { Op, QUOTA_LIMITS, QUOTA_NAME_BYTES_MAX } from "@raftkv/protocol";
 import type {
+  Namespace,
   QuotaChange,
   QuotaFigures,
   QuotaLimit,
   QuotaOutcome,
   QuotaStatus,
-} from "@raftkv/protocol/internal";
+} from "@raftkv/protocol";
 import { toBytes } from "../base/bytes.js";
 import type { Bytes } from "../base/bytes.js";
 import { invalid } from "../base/invalid.js";

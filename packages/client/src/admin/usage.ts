@@ -1,4 +1,4 @@
-import type { UsageFigures, WireUsage } from "@raftkv/protocol/internal";
+import type { UsageFigures, WireUsage } from "@raftkv/protocol";
 import { toBytes } from "../base/bytes.js";
 import type { Bytes } from "../base/bytes.js";
 import { invalid } from "../base/invalid.js";

@@ -12,9 +12,9 @@ import {
   revisionRaiseRequest,
   sessionKeepAliveRequest,
   sessionOpenRequest,
+  usageRequest,
 } from "@raftkv/protocol";
 import type { ErrorReply, Reply, RouteChange, WireRequest } from "@raftkv/protocol";
-import { usageRequest } from "@raftkv/protocol/internal";
 import type { Call } from "./call.js";
 import { bytesFault } from "./call.js";
 

@@ -1,8 +1,6 @@
 // The requests about quotas and the owners of leases.
-import { Op } from "@raftkv/protocol";
-import type { LeaseInfo } from "@raftkv/protocol";
-import { quotaChangeRequest } from "@raftkv/protocol/internal";
-import type { ListOp, ListPage, OwnedLeases, QuotaChange } from "@raftkv/protocol/internal";
+import { Op, quotaChangeRequest } from "@raftkv/protocol";
+import type { LeaseInfo, ListOp, ListPage, OwnedLeases, QuotaChange } from "@raftkv/protocol";
 import type { RequestOptions } from "../options/options.js";
 import type { Call } from "./call.js";
 import { fieldsOf, leaseListCall, rareCall } from "./rare-calls.js";

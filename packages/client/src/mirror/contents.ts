@@ -1,6 +1,5 @@
 import { TextDecoder } from "node:util";
-import { byteString } from "@raftkv/protocol/internal";
-import { RaftKvError } from "@raftkv/protocol";
+import { RaftKvError, byteString } from "@raftkv/protocol";
 import { isChunkKey } from "../model/records.js";
 import { decodeJson } from "../model/schema.js";
 import type { Schema } from "../model/schema.js";

@@ -1,7 +1,7 @@
 // The procedure that `undo` (one revision), `undelete` (deletions) and `revert` (all changes of a period) share. The
 // cluster gives each selected key a verdict: "restore" if the change can be taken back, "done" if the key is already in
 // the wanted state, or else the reason to skip the key.
-import { byteString } from "@raftkv/protocol/internal";
+import { byteString } from "@raftkv/protocol";
 import type {
   CheckedChange,
   Limits,

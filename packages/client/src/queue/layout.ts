@@ -1,6 +1,5 @@
 // The names and values of a queue's jobs. This is a stored format, which docs/reference/queues.md describes.
-import { RaftKvError } from "@raftkv/protocol";
-import { isCount } from "@raftkv/protocol/internal";
+import { RaftKvError, isCount } from "@raftkv/protocol";
 import { asBuffer } from "../base/key-value-forms.js";
 import type { KeyValue } from "../model/key-value.js";
 import { extrasOf, isEmpty } from "./extras.js";

@@ -1,5 +1,4 @@
-import { RaftKvError } from "@raftkv/protocol";
-import { namesLease } from "@raftkv/protocol/internal";
+import { RaftKvError, namesLease } from "@raftkv/protocol";
 import { invalid } from "../base/invalid.js";
 import type { KeyValueClient } from "../kv/key-value-client.js";
 import { Attempt } from "./stm-attempt.js";

@@ -9,7 +9,7 @@
 // A candidate waits while `older.length >= min(its own holders, the holders of each older entry)`. So a writer (1) waits
 // for any older entry, and a reader (Infinity) only for an older writer. Its *blockers* are the older entries that it
 // watches: a few that alone would keep it waiting.
-import { LEASE_DIGITS, namesLease } from "@raftkv/protocol/internal";
+import { LEASE_DIGITS, namesLease } from "@raftkv/protocol";
 import { toBytes } from "../base/bytes.js";
 import { asBuffer } from "../base/key-value-forms.js";
 import { blockersAmong, hasLastBlocker, leastHolders, mustWaitBehind, toContender } from "./holders.js";

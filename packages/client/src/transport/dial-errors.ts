@@ -1,7 +1,13 @@
 import type { IncomingMessage } from "node:http";
-import { CLOSE_TRY_LATER, RaftKvError, isHangUp, tlsFaultOf, tlsFaultOfAnswer } from "@raftkv/protocol";
+import {
+  CLOSE_TRY_LATER,
+  RaftKvError,
+  WORDING,
+  isHangUp,
+  tlsFaultOf,
+  tlsFaultOfAnswer,
+} from "@raftkv/protocol";
 import type { TlsFault } from "@raftkv/protocol";
-import { WORDING } from "@raftkv/protocol/internal";
 
 type HttpAnswer = Pick<IncomingMessage, "statusCode" | "statusMessage">;
 

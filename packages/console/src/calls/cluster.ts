@@ -1,5 +1,5 @@
 import type { Service } from "@raftkv/node";
-import { holdersOf } from "@raftkv/node/internal";
+import { holdersOf } from "@raftkv/node";
 import { limitFindings } from "@raftkv/node/internal/light";
 import { defineCall } from "../call.js";
 import { Overview } from "../cluster/overview.js";

@@ -1,9 +1,9 @@
 // These calls name keys and clients regardless of permissions, so only root may make them (A10).
 import { performance } from "node:perf_hooks";
 import type { Service } from "@raftkv/node";
-import { clientsOf, conditionOf, holdersOf, withFullestUse } from "@raftkv/node/internal";
-import { holdersTogether, loadBetween } from "@raftkv/protocol/internal";
-import type { ClientLoads, WireUsage } from "@raftkv/protocol/internal";
+import { clientsOf, conditionOf, holdersOf, withFullestUse } from "@raftkv/node";
+import { holdersTogether, loadBetween } from "@raftkv/protocol";
+import type { ClientLoads, WireUsage } from "@raftkv/protocol";
 import { defineCall } from "../call.js";
 
 /** A person is waiting, so the sample is smaller than that of `raftkv kv usage`. */

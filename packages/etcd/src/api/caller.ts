@@ -1,7 +1,6 @@
 import type { Command, CommandResult } from "@raftkv/fsm";
 import type { ResultOf } from "../wire/errors.js";
-import type { ServiceConnection, ServiceData, Read } from "@raftkv/node";
-import type { ReadContext } from "@raftkv/node/internal";
+import type { Read, ReadContext, ServiceConnection, ServiceData } from "@raftkv/node";
 import { REPLY_ERROR } from "@raftkv/protocol";
 import type { Reply, WireRequest } from "@raftkv/protocol";
 import { route } from "../calls/call.js";

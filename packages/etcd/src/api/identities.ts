@@ -1,5 +1,4 @@
-import type { ServiceConnection, Service, Login } from "@raftkv/node";
-import type { SocketClient } from "@raftkv/node/internal";
+import type { Login, Service, ServiceConnection, SocketClient } from "@raftkv/node";
 import type { Call, Connection } from "../calls/call.js";
 
 /** The size of the identity cache. A proxy sends the tokens of many users over one connection. */

@@ -1,6 +1,6 @@
 import type { StateMachine } from "@raftkv/fsm";
 import type { ServiceConnection, Service, Read, RequestRefusal } from "@raftkv/node";
-import { ElectionWait, conditionOf } from "@raftkv/node/internal";
+import { ElectionWait, conditionOf } from "@raftkv/node";
 import { setTimeout } from "@raftkv/base/timers";
 import { Identities } from "./identities.js";
 import type { Identity } from "./identities.js";

@@ -18,7 +18,7 @@ import type { Route } from "../calls/call.js";
 import { STATUS } from "../wire/status.js";
 import type { Status } from "../wire/status.js";
 import { rangeOf } from "../kv/keys.js";
-import { hasEnded } from "@raftkv/node/internal";
+import { hasEnded } from "@raftkv/node";
 import type { Keys } from "../kv/keys.js";
 import { checkKeys } from "../kv/validate.js";
 import { Auth, NO_BYTES } from "../wire/index.js";

@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { JsonError, JsonReader } from "@raftkv/node/internal";
+import { JsonError, JsonReader } from "@raftkv/node";
 import { ServedCall } from "../calls/served-call.js";
 import type { ServedConnection } from "../calls/served-connection.js";
 import type { ServedRoute } from "../calls/served-route.js";

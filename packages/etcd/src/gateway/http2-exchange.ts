@@ -4,7 +4,7 @@ import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from "node:
 import type { Socket } from "node:net";
 import { Readable } from "node:stream";
 import { queueMicrotask } from "@raftkv/base/timers";
-import { ByteQueue } from "@raftkv/protocol/internal";
+import { ByteQueue } from "@raftkv/protocol";
 import { encodeHeaders } from "../http2/header-encoder.js";
 import type { RequestHead } from "../http2/request-head.js";
 import type { Stream, StreamListener } from "../http2/stream.js";

@@ -1,5 +1,5 @@
 import { gunzipSync } from "node:zlib";
-import { ByteQueue } from "@raftkv/protocol/internal";
+import { ByteQueue } from "@raftkv/protocol";
 import { headerValue } from "../http2/header-field.js";
 import type { RequestHead } from "../http2/request-head.js";
 import type { Stream, StreamListener } from "../http2/stream.js";

@@ -1,4 +1,4 @@
-import { ByteQueue } from "@raftkv/protocol/internal";
+import { ByteQueue } from "@raftkv/protocol";
 import { ConnectionError, ERROR } from "./errors.js";
 import { FRAME_BYTES_MAX, FRAME_HEAD_BYTES, PREFACE, checkShape, read31 } from "./frames.js";
 import type { Frame } from "./frames.js";

@@ -1,4 +1,4 @@
-import { ByteQueue } from "@raftkv/protocol/internal";
+import { ByteQueue } from "@raftkv/protocol";
 import { ConnectionError, ERROR } from "./errors.js";
 import { FLAG, FRAME, PRIORITY_BYTES, read31, stripPadding } from "./frames.js";
 import type { Frame } from "./frames.js";

@@ -2,7 +2,7 @@
 // `RangeScan` pins the revision that is read, and a `RangeAnswer` accounts for the pieces' memory. Both must be
 // released. `rangeOf` returns null for an empty range, and `hasBounds` tells whether a request filters by revision.
 import type { NodeOptions } from "@raftkv/node";
-import { answerMemoryBytes } from "@raftkv/node/internal";
+import { answerMemoryBytes } from "@raftkv/node";
 import type { KeyRange } from "@raftkv/protocol";
 import type { Caller } from "../api/caller.js";
 import { LeaseIds } from "../api/lease-ids.js";

@@ -1,6 +1,6 @@
 /** etcd's errors. Its clients compare the full message text, so these messages must not change. */
 import type { CommandResult } from "@raftkv/fsm";
-import { sharingMessage } from "@raftkv/protocol/internal";
+import { sharingMessage } from "@raftkv/protocol";
 import { STATUS, StatusError } from "./status.js";
 import type { Status } from "./status.js";
 

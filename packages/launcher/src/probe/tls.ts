@@ -40,14 +40,14 @@ export async function whyNoAnswer(error: NodeJS.ErrnoException, tls: Tls | null)
   // Without TLS, the error's own message is usually clear. Two errors still need `dialErrorOf` to explain them: a
   // connection reset, and the error without a message that Node.js raises when a host has several addresses.
   if (tls === null && error.code !== "ECONNRESET" && error.message !== "") return error.message;
-  const { dialErrorOf } = await import("@raftkv/client");
+  const { dialErrorOf } = await import("@raftkv/client/internal");
   return inOptions(dialErrorOf(error, tls !== null).message);
 }
 
 /** Describes a response that rejects the connection's TLS setup. Returns null for any other response. */
 export async function whyNoTls(response: IncomingMessage): Promise<string | null> {
   if (response.statusCode !== 403) return null;
-  const { tlsErrorOfAnswer } = await import("@raftkv/client");
+  const { tlsErrorOfAnswer } = await import("@raftkv/client/internal");
   const error = tlsErrorOfAnswer(response);
   return error === null ? null : inOptions(error.message);
 }

@@ -1,5 +1,5 @@
 import type { ClientRef, Command } from "@raftkv/fsm";
-import { COMMAND_KINDS } from "@raftkv/fsm/internal";
+import { COMMAND_KINDS } from "@raftkv/fsm";
 import { readableData } from "../group/serving.js";
 import type { ServingGroup } from "../group/serving.js";
 

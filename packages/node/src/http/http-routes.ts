@@ -3,8 +3,8 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Registry } from "prom-client";
 import { performance } from "@raftkv/base/timers";
-import { WORDING } from "@raftkv/protocol/internal";
-import type { HolderRow } from "@raftkv/protocol/internal";
+import { WORDING } from "@raftkv/protocol";
+import type { HolderRow } from "@raftkv/protocol";
 import type { Authority } from "../auth/authority.js";
 import {
   httpLogin,

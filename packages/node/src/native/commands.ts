@@ -1,6 +1,6 @@
 import { NO_SESSION, encodedSize } from "@raftkv/fsm";
 import type { ClientRef, Command, Envelope } from "@raftkv/fsm";
-import { Op, isReadOnly, leaseOfId } from "@raftkv/protocol";
+import { OP_KINDS, Op, isReadOnly, leaseOfId } from "@raftkv/protocol";
 import type {
   AppendRequest,
   AuthChangeRequest,
@@ -13,6 +13,7 @@ import type {
   LeaseKeepAliveRequest,
   LeaseRevokeRequest,
   PutRequest,
+  QuotaChangeRequest,
   RevisionRaiseRequest,
   SessionCloseRequest,
   SessionKeepAliveRequest,
@@ -22,8 +23,6 @@ import type {
   TxnRequest,
   UndoRequest,
 } from "@raftkv/protocol";
-import { OP_KINDS } from "@raftkv/protocol/internal";
-import type { QuotaChangeRequest } from "@raftkv/protocol/internal";
 import type { Store } from "@raftkv/store";
 import { isUpkeep } from "../service/scheduling/user-rate.js";
 

@@ -6,6 +6,7 @@ import {
   CLOSE_TRY_LATER,
   Op,
   ProtocolError,
+  WORDING,
   answerHello,
   decodeHello,
   encodeLeaderNotice,
@@ -23,7 +24,6 @@ import type {
 import type { ClientOrigin } from "@raftkv/protocol/peer";
 import { WebSocket } from "ws";
 import { clearTimeout, performance, setTimeout, type Timer } from "@raftkv/base/timers";
-import { WORDING } from "@raftkv/protocol/internal";
 import { clientLabel, processLabel } from "../auth/client-label.js";
 import { loginOfOrigin } from "../auth/login.js";
 import type { Login } from "../auth/login.js";

@@ -2,7 +2,7 @@ import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 import type { LeaderHint } from "@raftkv/protocol";
 import type { ClientOrigin } from "@raftkv/protocol/peer";
-import { WORDING } from "@raftkv/protocol/internal";
+import { WORDING } from "@raftkv/protocol";
 import { performance } from "@raftkv/base/timers";
 import type { ClientAddress } from "../net/client-address.js";
 import type { MonitoredConnection } from "../net/connection-monitor.js";

@@ -10,6 +10,7 @@ import {
   leaseKeepAliveReply,
   leaseRevokeReply,
   putReply,
+  quotaChangeReply,
   revisionRaiseReply,
   sessionCloseReply,
   sessionKeepAliveReply,
@@ -19,7 +20,6 @@ import {
   undoReply,
 } from "@raftkv/protocol";
 import type { WireReply } from "@raftkv/protocol";
-import { quotaChangeReply } from "@raftkv/protocol/internal";
 import { InvariantViolation } from "raft-ts";
 import { refusalOf, refusalReply } from "../service/refusals.js";
 

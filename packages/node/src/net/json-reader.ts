@@ -1,5 +1,5 @@
 import { isUtf8 } from "node:buffer";
-import { ByteQueue } from "@raftkv/protocol/internal";
+import { ByteQueue } from "@raftkv/protocol";
 
 const [QUOTE, BACKSLASH, COMMA, COLON, OPEN_OBJECT, CLOSE_OBJECT, OPEN_LIST, CLOSE_LIST] =
   Buffer.from('"\\,:{}[]');

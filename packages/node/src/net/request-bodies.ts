@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { ByteQueue } from "@raftkv/protocol/internal";
+import { ByteQueue } from "@raftkv/protocol";
 import { overloaded } from "../base/refusals.js";
 import type { ClientAddress } from "./client-address.js";
 import type { MonitoredConnection } from "./connection-monitor.js";

@@ -15,7 +15,7 @@
 // 2. `onDialSettled` drops the hello if another run has answered there. Otherwise it believes the hello after all.
 import { LANES } from "@raftkv/protocol/peer";
 import type { PeerIdentity } from "@raftkv/protocol/peer";
-import { WORDING } from "@raftkv/protocol/internal";
+import { WORDING } from "@raftkv/protocol";
 import { checkPeer } from "./formation/check-peer.js";
 import { hasMissedRemoval } from "./formation/member-lists.js";
 import type { PeerRefusal } from "./formation/peer-refusals.js";

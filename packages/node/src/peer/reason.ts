@@ -1,4 +1,4 @@
-import { WORDING } from "@raftkv/protocol/internal";
+import { WORDING } from "@raftkv/protocol";
 
 /** This is a peer's reason to refuse this node. A newer peer may send a code that this version does not know. */
 export interface Reason {

@@ -3,7 +3,7 @@
 // The new store is built beside the old one, and the new record is written into the folder `restoring`. Only then is
 // the old data set aside. So while the old node.json is there, an interrupted recovery begins anew, and once it is gone,
 // all that is left is to move files.
-import { hasPassed } from "@raftkv/store/internal";
+import { hasPassed } from "@raftkv/store";
 import { randomBytes } from "node:crypto";
 import { existsSync, renameSync } from "node:fs";
 import { join } from "node:path";

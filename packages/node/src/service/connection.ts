@@ -3,9 +3,8 @@
 // the write budget, and is forwarded to the leader.
 import type { Socket } from "node:net";
 import type { Command, CommandLimits, CommandResult, UsersView } from "@raftkv/fsm";
-import { REPLY_ERROR } from "@raftkv/protocol";
+import { OP_KINDS, REPLY_ERROR } from "@raftkv/protocol";
 import type { AuthChange, AuthQuery, AuthView, Limits, Reply, WireRequest } from "@raftkv/protocol";
-import { OP_KINDS } from "@raftkv/protocol/internal";
 import { performance } from "@raftkv/base/timers";
 import type { Authority } from "../auth/authority.js";
 import { authorize } from "../auth/authorize.js";

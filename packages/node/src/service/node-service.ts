@@ -1,5 +1,4 @@
-import type { Limits, MemberInfo } from "@raftkv/protocol";
-import type { ClientLoads } from "@raftkv/protocol/internal";
+import type { ClientLoads, Limits, MemberInfo } from "@raftkv/protocol";
 import { clearTimeout, performance, setTimeout, type Timer } from "@raftkv/base/timers";
 import type { SaveWishes, TakePiece } from "../group/snapshot/save.js";
 import { readRefusal, readableData } from "../group/serving.js";

@@ -1,8 +1,7 @@
 // Converts the refusals of the state machine and the errors of the store into refusals for clients.
 import type { Refused } from "@raftkv/fsm";
-import { ERRORS, errorReply } from "@raftkv/protocol";
+import { ERRORS, errorReply, sharingMessage } from "@raftkv/protocol";
 import type { WireReply } from "@raftkv/protocol";
-import { sharingMessage } from "@raftkv/protocol/internal";
 import { CompactedError, FutureRevisionError } from "@raftkv/store";
 import { changeRefusalOf, denialOf } from "../auth/refusals.js";
 import type { RequestRefusal } from "../base/refusals.js";

@@ -1,4 +1,4 @@
-import { Users } from "@raftkv/fsm/internal";
+import { Users } from "@raftkv/fsm";
 import type { Secret, User, UsersChange, Rights, UsersView } from "@raftkv/fsm";
 import type { Permission } from "@raftkv/protocol";
 import { expect } from "chai";

@@ -11,8 +11,6 @@ const EXEMPT: Readonly<Record<string, string>> = {
   "TlsOptions.key": NO_TLS,
   "TlsOptions.rejectUnauthorized": NO_TLS,
   "TlsOptions.serverName": NO_TLS,
-  tlsErrorOfAnswer: NO_TLS,
-  dialErrorOf: "it only words the error of a connection that a program has opened without the client",
 };
 
 /**

@@ -54,7 +54,7 @@ export async function beforeReplay(
   overrides: Overrides,
   argv: BackupArguments,
 ): Promise<Pick<BackupArguments, "own"> & { readonly notes: readonly string[] }> {
-  const { formerClusterOf, membersToRestore, requireStopped } = await import("@raftkv/node/internal");
+  const { formerClusterOf, membersToRestore, requireStopped } = await import("@raftkv/node");
   const { options } = await readSettings(context, config, overrides);
   const { advertisePeer, backupKeyFile, name } = options;
   await explainIfRunning(name, requireStopped(options));
@@ -85,7 +85,7 @@ export async function restoreWithSettings(
   restore: Omit<RestoreOptions, "members" | "targets">,
   approve: (source: string, lineage: readonly string[]) => void,
 ): Promise<NodeRestore> {
-  const { membersToRestore, restoreNode } = await import("@raftkv/node/internal");
+  const { membersToRestore, restoreNode } = await import("@raftkv/node");
   const { options, path } = await readSettings(context, config, overrides);
   const { dataDir, initialCluster, name } = options;
   const members = overrides.initialCluster === undefined ? membersToRestore(options) : initialCluster;

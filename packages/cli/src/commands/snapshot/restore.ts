@@ -148,7 +148,7 @@ async function restoreMember(context: Context, argv: RestoreArguments): Promise<
   if (members === null)
     throw usageError(`--initial-cluster is "${initialCluster}", but must be ${MEMBERS_ALLOWED}`);
   const path = directoryArgument(context, "--data-dir", dataDir);
-  if (isLocation(context, argv.file)) await (await import("@raftkv/node/internal")).requireEmptyDataDir(path);
+  if (isLocation(context, argv.file)) await (await import("@raftkv/node")).requireEmptyDataDir(path);
   const targets = [{ name, dataDir: path }];
   const [peer = ""] = members
     .filter((member) => member.name === name)

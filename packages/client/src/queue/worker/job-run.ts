@@ -1,5 +1,4 @@
-import { RaftKvError } from "@raftkv/protocol";
-import { WORDING } from "@raftkv/protocol/internal";
+import { RaftKvError, WORDING } from "@raftkv/protocol";
 import { clearTimeout, setTimeout } from "@raftkv/base/timers";
 import { refuseGenerator } from "../../options/options.js";
 import type { Timer } from "@raftkv/base/timers";

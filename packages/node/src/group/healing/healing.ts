@@ -9,8 +9,7 @@
 //
 // A cancelled install, or a snapshot that is damaged too, leads back to `fetching`. Damage is fatal after `healingsMax`
 // healings, or if no other member has data. Nor does the node wait for ever beside a store that it can read again (S23).
-import { StoreCorruptError, StoreFailedError, levelFailure } from "@raftkv/store";
-import { hasPassed, isUnreadable } from "@raftkv/store/internal";
+import { StoreCorruptError, StoreFailedError, hasPassed, isUnreadable, levelFailure } from "@raftkv/store";
 import { logIndex } from "raft-ts";
 import type { LogBase, LogIndex, Raft, RaftEvent, ServerId } from "raft-ts";
 import { performance } from "@raftkv/base/timers";

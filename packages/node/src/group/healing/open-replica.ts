@@ -1,6 +1,11 @@
-import { StoreCorruptError, levelFailure, peekCheckpoint, settleSnapshot } from "@raftkv/store";
+import {
+  StoreCorruptError,
+  levelFailure,
+  peekCheckpoint,
+  settleSnapshot,
+  verifyIfMarked,
+} from "@raftkv/store";
 import type { LogBegin, StoreOptions } from "@raftkv/store";
-import { verifyIfMarked } from "@raftkv/store/internal";
 import type { Logger } from "../../log-lines/logger.js";
 import { Replica, unlessDamage } from "../replica/replica.js";
 import { readDamageNote, removeDamageNote } from "./damage-note.js";

@@ -1,8 +1,7 @@
-import { byteString } from "@raftkv/protocol/internal";
+import { byteString, parseChunkKey } from "@raftkv/protocol";
 import { decode } from "@raftkv/fsm";
 import { isSingleKey } from "@raftkv/base";
 import type { Command, Op } from "@raftkv/fsm";
-import { parseChunkKey } from "@raftkv/protocol";
 import type { KeyRange } from "@raftkv/protocol";
 import type { Store } from "@raftkv/store";
 import { logIndex } from "raft-ts";

@@ -10,8 +10,7 @@ import {
   settleSnapshot,
 } from "@raftkv/store";
 import type { HashPoint } from "@raftkv/fsm";
-import type { LogBegin, SnapshotReader, StoreOptions, WhenDurable } from "@raftkv/store";
-import type { CopyReader } from "@raftkv/store/internal";
+import type { CopyReader, LogBegin, SnapshotReader, StoreOptions, WhenDurable } from "@raftkv/store";
 import { invariant, logIndex } from "raft-ts";
 import type { LogIndex } from "raft-ts";
 

@@ -3,7 +3,7 @@
 // The wire has only five kinds of message, because earlier releases close the connection on a new code or field. The
 // notices came later, so each travels as one of those five with the id 0, which no stream has.
 import type { SnapshotBody } from "@raftkv/protocol/peer";
-import { STORE_FORMAT } from "@raftkv/store/internal";
+import { STORE_FORMAT } from "@raftkv/store";
 import { logIndex, term as toTerm } from "raft-ts";
 import type { LogIndex, ServerId, Term } from "raft-ts";
 

@@ -13,25 +13,27 @@ import {
   leaseTimeToLiveReply,
   rangeReply,
   replyBytes,
+  usageReply,
 } from "@raftkv/protocol";
 import { singleKey } from "@raftkv/base";
 import type {
   AuthQueryRequest,
   CatalogRequest,
+  ClientLoads,
   ExpiryListRequest,
   GetRequest,
   KeyTimeToLiveRequest,
   LeaseListRequest,
   LeaseTimeToLiveRequest,
   Limits,
+  ListPageRequest,
   PastRequest,
   RangeRequest,
   RangeSelection,
   TxnRequest,
+  UsageRequest,
   WireReply,
 } from "@raftkv/protocol";
-import { usageReply } from "@raftkv/protocol/internal";
-import type { ClientLoads, ListPageRequest, UsageRequest } from "@raftkv/protocol/internal";
 import { performance } from "@raftkv/base/timers";
 import { authorizeLeaseKeys, authorizeRead, rightsOf } from "../../auth/authorize.js";
 import { answerQuery } from "../../auth/queries.js";

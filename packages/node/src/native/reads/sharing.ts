@@ -1,12 +1,16 @@
 // Lists the quotas and the owners of leases. Root sees all of them, and any other user only what concerns it (A11).
-import type { StateMachine } from "@raftkv/fsm";
-import { ownerOfHolder, userHolder } from "@raftkv/fsm/internal";
-import type { Holder } from "@raftkv/fsm/internal";
-import { Op } from "@raftkv/protocol";
+import type { Holder, StateMachine } from "@raftkv/fsm";
+import { ownerOfHolder, userHolder } from "@raftkv/fsm";
+import { Op, listPageReply } from "@raftkv/protocol";
 import { prefixRange } from "@raftkv/base";
-import type { Limits, WireReply } from "@raftkv/protocol";
-import { listPageReply } from "@raftkv/protocol/internal";
-import type { ListPage, ListPageRequest, OwnedLeases, QuotaStatus } from "@raftkv/protocol/internal";
+import type {
+  Limits,
+  ListPage,
+  ListPageRequest,
+  OwnedLeases,
+  QuotaStatus,
+  WireReply,
+} from "@raftkv/protocol";
 import type { Login } from "../../auth/login.js";
 import { withFullestUse } from "../../service/holders/report.js";
 import type { VitalsExchange } from "../../service/vitals/vitals-exchange.js";

@@ -1,8 +1,7 @@
 // Checks the certificates of incoming TLS connections, and describes failed handshakes for the log.
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
-import { tlsFaultOf } from "@raftkv/protocol";
-import { explained } from "@raftkv/protocol/internal";
+import { explained, tlsFaultOf } from "@raftkv/protocol";
 import { isForServers } from "../../settings/certificates.js";
 import type { CertificateFiles } from "../../settings/certificates.js";
 

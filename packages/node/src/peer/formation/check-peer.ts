@@ -1,6 +1,6 @@
 // The checks of a peer's identity in a handshake, and the messages with which a peer is rejected.
 import type { PeerIdentity, PeerMember } from "@raftkv/protocol/peer";
-import { WORDING } from "@raftkv/protocol/internal";
+import { WORDING } from "@raftkv/protocol";
 import type { NodeRecord } from "../../data-dir/node-record.js";
 import type { Callers } from "./callers.js";
 import type { PeerRefusal } from "./peer-refusals.js";

@@ -1,7 +1,7 @@
 import type { Socket } from "node:net";
 import type { StateMachine, UsersView } from "@raftkv/fsm";
-import { Holdings, clientHolder, userHolder } from "@raftkv/fsm/internal";
-import { quotaMessage } from "@raftkv/protocol/internal";
+import { Holdings, clientHolder, userHolder } from "@raftkv/fsm";
+import { quotaMessage } from "@raftkv/protocol";
 import { performance } from "@raftkv/base/timers";
 import type { Store } from "@raftkv/store";
 import type { Login } from "../../auth/login.js";

@@ -1,8 +1,8 @@
 // Reports who holds what, for `top --clients`, the console, the metrics and the findings.
-import { Holdings, ownerOfHolder, userHolder } from "@raftkv/fsm/internal";
-import type { Holder, HoldingsView } from "@raftkv/fsm/internal";
-import { HELD_KINDS, byHoldings } from "@raftkv/protocol/internal";
-import type { HeldKind, HolderRow, QuotaStatus } from "@raftkv/protocol/internal";
+import { Holdings, ownerOfHolder, userHolder } from "@raftkv/fsm";
+import type { Holder, HoldingsView } from "@raftkv/fsm";
+import { HELD_KINDS, byHoldings } from "@raftkv/protocol";
+import type { HeldKind, HolderRow, QuotaStatus } from "@raftkv/protocol";
 import type { Holders } from "./holders.js";
 import type { NearLimit } from "./limit-findings.js";
 

@@ -1,5 +1,5 @@
 import type { Socket } from "node:net";
-import type { Holder, Holdings } from "@raftkv/fsm/internal";
+import type { Holder, Holdings } from "@raftkv/fsm";
 import { setTimeout } from "@raftkv/base/timers";
 import type { Login } from "../../auth/login.js";
 import type { RequestRefusal } from "../../base/refusals.js";

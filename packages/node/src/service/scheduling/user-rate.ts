@@ -1,7 +1,7 @@
 import type { Command } from "@raftkv/fsm";
 import { isSingleKey } from "@raftkv/base";
-import { namesLease, quotaMessage } from "@raftkv/protocol/internal";
-import type { QuotaFigures } from "@raftkv/protocol/internal";
+import { namesLease, quotaMessage } from "@raftkv/protocol";
+import type { QuotaFigures } from "@raftkv/protocol";
 import { performance, setTimeout } from "@raftkv/base/timers";
 import type { Store } from "@raftkv/store";
 import { overPassingQuota, overloaded } from "../../base/refusals.js";

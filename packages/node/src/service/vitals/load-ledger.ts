@@ -1,7 +1,7 @@
 // Per-client load statistics. An *author* is a combination of user, client name and address, and has one `Tally`.
 import { splitLabel } from "@raftkv/fsm";
 import type { UsersView } from "@raftkv/fsm";
-import type { ClientLoad } from "@raftkv/protocol/internal";
+import type { ClientLoad } from "@raftkv/protocol";
 import { PROCESS_ID } from "../../auth/client-label.js";
 import type { Login } from "../../auth/login.js";
 import { shownName } from "../../auth/names.js";

@@ -1,8 +1,7 @@
-import { ProtocolError } from "@raftkv/protocol";
+import { ProtocolError, byLoad } from "@raftkv/protocol";
 import { encodeVitalsMessage } from "@raftkv/protocol/peer";
 import type { VitalsMessage } from "@raftkv/protocol/peer";
-import { byLoad } from "@raftkv/protocol/internal";
-import type { ClientLoad, ClientLoads } from "@raftkv/protocol/internal";
+import type { ClientLoad, ClientLoads } from "@raftkv/protocol";
 import { clearTimeout, setTimeout } from "@raftkv/base/timers";
 import { InvariantViolation, serverId } from "raft-ts";
 import type { ServerId } from "raft-ts";

@@ -1,4 +1,4 @@
-import { byteString } from "@raftkv/protocol/internal";
+import { byteString } from "@raftkv/protocol";
 import { isSingleKey } from "@raftkv/base";
 import type { KeyRange, WatchRequest } from "@raftkv/protocol";
 import type { Change } from "@raftkv/store";
