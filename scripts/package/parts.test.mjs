@@ -105,17 +105,13 @@ describe("the root's package.json", () => {
       types: file(name, path, "types"),
       default: file(name, path, "default"),
     });
-    const server = (name) => ({
-      types: `./packages/cli/dist/server/${name}.d.ts`,
-      default: `./packages/cli/dist/server/${name}.js`,
-    });
     expect(root.exports).to.deep.equal({
       ".": entry("@raftkv/client", "."),
       "./adapters": entry("@raftkv/client", "./adapters"),
-      "./embed": server("embed"),
+      "./embed": entry("@raftkv/cli", "./embed"),
       "./http": entry("@raftkv/http", "."),
-      "./node": server("node"),
-      "./testing": server("testing"),
+      "./node": entry("@raftkv/server", "."),
+      "./testing": entry("@raftkv/server", "./testing"),
       "./package.json": "./package.json",
     });
   });

@@ -28,10 +28,7 @@ describe("The environment of a node's process", () => {
   });
 
   it("the systemd unit repeats the tuning, for Node.js 20", () => {
-    const text = readFileSync(
-      new URL("../../../../contrib/systemd/raftkv@.service", import.meta.url),
-      "utf8",
-    );
+    const text = readFileSync(new URL("../../../contrib/systemd/raftkv@.service", import.meta.url), "utf8");
     expect(text).to.include(`GLIBC_TUNABLES=${ALLOCATOR}\n`);
     expect(text).to.include(`NODE_OPTIONS=${tuning({}).options.join(" ")}"`);
   });
