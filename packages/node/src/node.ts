@@ -22,6 +22,7 @@ import type { NodeStatus } from "./service/status.js";
 import { formatHostPort } from "./settings/host-port.js";
 import type { NodeOptions } from "./settings/node-options.js";
 import { startTicks } from "./ticks.js";
+import { CATCH_UP_LIMITS } from "./group/replica/catch-up-limits.js";
 
 /**
  * Manages a node's life cycle. `startNode` opens the write-ahead log and creates this object. The node then listens,
@@ -45,7 +46,7 @@ export class Node implements RunningNode {
   readonly #frontend: Assembly["frontend"];
   readonly #timings: Timings;
   readonly #assembly: Assembly;
-  readonly #isEmbedded: boolean;
+  readonly #parts: NodeParts;
   #serving: Serving | null = null;
   #opening: Promise<void> | null = null;
   #ticker: Ticker | null = null;
@@ -60,7 +61,7 @@ export class Node implements RunningNode {
     this.#logger = logger;
     this.#log = log;
     this.#timings = timings;
-    this.#isEmbedded = parts.isEmbedded === true;
+    this.#parts = parts;
     this.ended = this.#end.promise;
     this.#clusterFile = new ClusterFile(options, (message) => logger.warn(message));
     const assembly = assemble(
@@ -183,7 +184,9 @@ export class Node implements RunningNode {
       id: FIRST_GROUP,
       options: this.#options,
       record: this.#formation.record,
-      isEmbedded: this.#isEmbedded,
+      isEmbedded: this.#parts.isEmbedded === true,
+      catchUpLimits: { ...CATCH_UP_LIMITS, ...this.#parts.catchUpLimits },
+      raftLimits: this.#parts.raftLimits ?? {},
       log: this.#log,
       logger: this.#logger,
       timings: this.#timings,

@@ -1,6 +1,7 @@
 import type { Socket } from "node:net";
-import type { FileSystem } from "raft-ts";
+import type { FileSystem, RaftOptions } from "raft-ts";
 import type { FileSystemSpace } from "./data-dir/disk-space.js";
+import type { CatchUpLimits } from "./group/replica/catch-up-limits.js";
 import type { NodeStatus } from "./service/status.js";
 import type { Protocol, Service } from "./service/service.js";
 
@@ -32,6 +33,9 @@ export interface NodeParts {
   readonly statfs?: (path: string) => Promise<FileSystemSpace>;
   /** Factories of the protocols to serve on the client address. Each is called before the node listens. */
   readonly protocols?: readonly ((service: Service) => Protocol)[];
+  /** @internal A test scales these limits down, so that it needs little data to reach them. */
+  readonly catchUpLimits?: Partial<CatchUpLimits>;
+  readonly raftLimits?: Partial<RaftOptions>;
   /** @internal Whether the node runs beside a service that has started it. */
   readonly isEmbedded?: boolean;
   /** @internal The node's arguments, quoted for a shell, for the commands that it suggests. */

@@ -1,6 +1,6 @@
 import type { PackedFrame } from "@raftkv/protocol";
 import type { Lane } from "@raftkv/protocol/peer";
-import type { GroupId, LogWriter, ServerId } from "raft-ts";
+import type { GroupId, LogWriter, RaftOptions, ServerId } from "raft-ts";
 import type { ReplicaDiffersError } from "../base/errors.js";
 import type { SpaceLevel } from "../base/space-level.js";
 import type { Timings } from "../base/timings.js";
@@ -9,6 +9,7 @@ import type { NodeOptions } from "../settings/node-options.js";
 import type { LeadershipOptions } from "./leadership.js";
 import type { MembersOptions } from "./members/members.js";
 import type { SpaceForEntries } from "./space-for-entries.js";
+import type { CatchUpLimits } from "./replica/catch-up-limits.js";
 
 /** The services that a node provides to the group it hosts. */
 export interface GroupHost
@@ -17,6 +18,8 @@ export interface GroupHost
   readonly options: NodeOptions;
   readonly record: NodeRecord;
   readonly isEmbedded: boolean;
+  readonly catchUpLimits: CatchUpLimits;
+  readonly raftLimits: Partial<RaftOptions>;
   readonly log: LogWriter;
   readonly timings: Timings;
   readonly space: SpaceForEntries;

@@ -54,7 +54,7 @@ export async function openGroup(host: GroupHost): Promise<OpenedGroup> {
   try {
     if (!isWitness(record)) replica = await replicaOf(host, directory, runMark);
     const restart = await (replica === null ? recoverWitness(host) : recoverReplica(host, replica));
-    const coreOptions = raftOptions(options, record, log.epoch);
+    const coreOptions = { ...raftOptions(options, record, log.epoch), ...host.raftLimits };
     const raft = new Raft<LogProposal>(coreOptions, restart);
     for (
       let ticksLeft = skippedTicks(options, coreOptions, raft.configuration);

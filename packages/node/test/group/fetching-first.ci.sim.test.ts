@@ -12,26 +12,26 @@ const VALUE = Buffer.alloc(4 * KIB, 1);
 const MISSED = 600;
 const SOON = { everyMs: 5 };
 
-const patch = (file: string, original: string, replacement: string): Patch => ({
-  file: `packages/${file}`,
-  original,
-  replacement,
-});
-const APPLIER = "node/src/group/replica/applier.ts";
 const TOOK = "this.#options.onTook(performance.now() - startMs);";
-const patchesWith = (costs: string): Patch[] => [
-  patch("raft/src/core/options.ts", "messageBytesMax: 256 * 1024", "messageBytesMax: 16 * 1024"),
-  patch("raft/src/core/options.ts", "inflightBytesMax: 8 * 1024 * 1024", "inflightBytesMax: 128 * 1024"),
-  patch("node/src/group/group.ts", "BACKLOG_BYTES_MIN = 8 * 1024 * 1024", "BACKLOG_BYTES_MIN = 256 * 1024"),
-  patch(APPLIER, "APPLY_BYTES_MAX = 512 * 1024", "APPLY_BYTES_MAX = 20 * 1024"),
-  patch(APPLIER, "APPLY_BYTES_MAX = 64 * 1024", "APPLY_BYTES_MAX = 20 * 1024"),
-  patch(APPLIER, "entryMs: 0.006, bytesPerMs: 100_000", costs),
-  patch(APPLIER, "aheadMsMax: 100, msMax: 5_000", "aheadMsMax: 200, msMax: 1_000"),
-  // A store applies a backlog at 800 bytes a millisecond, and so needs three seconds for what was missed.
-  patch(APPLIER, TOOK, `${TOOK} if (results.length >= 4) await delay(20);`),
-];
+/** A store applies a backlog at 800 bytes a millisecond, and so needs three seconds for what was missed. */
+const SLOW_STORE: Patch = {
+  file: "packages/node/src/group/replica/applier.ts",
+  original: TOOK,
+  replacement: `${TOOK} if (results.length >= 4) await delay(20);`,
+};
 /** Either kind of cost lets an entry hold the store back for 5 ms. */
-const COSTS = { bySize: "entryMs: 0, bytesPerMs: 800", byNumber: "entryMs: 5, bytesPerMs: Infinity" };
+const COSTS = { bySize: { entryMs: 0, bytesPerMs: 800 }, byNumber: { entryMs: 5, bytesPerMs: Infinity } };
+const limitsWith = (costs: typeof COSTS.bySize) => ({
+  raftLimits: { messageBytesMax: 16 * KIB, inflightBytesMax: 128 * KIB },
+  catchUpLimits: {
+    backlogBytesMin: 256 * KIB,
+    batchBytesMax: 20 * KIB,
+    fetchingBatchBytesMax: 20 * KIB,
+    aheadMsMax: 200,
+    msMax: 1_000,
+    ...costs,
+  },
+});
 /** These rates bring a window of entries every 16, 130 and 520 ms. */
 const LINK = { fast: 8_000, middling: 1_000, slow: 250 };
 
@@ -65,7 +65,7 @@ function returning(
   play: (scene: Scene) => Promise<void>,
 ): Promise<void> {
   return simulate(
-    { patches: patchesWith(COSTS.bySize), ...options },
+    { patches: [SLOW_STORE], parts: limitsWith(COSTS.bySize), ...options },
     async (cluster, { name: leader, lastIndex: from }) => {
       const [away = "", other = ""] = cluster.others(leader);
       const client = await cluster.connect();
@@ -102,12 +102,9 @@ describe("a member that is behind fetches the log first (R42)", () => {
     }));
 
   it("also if only the number of entries counts, and not their size", () =>
-    returning(
-      { bytesPerMs: LINK.fast, patches: patchesWith(COSTS.byNumber) },
-      async ({ reaches, shareOf }) => {
-        expect(shareOf((await reaches("lastIndex", 0.9)).appliedIndex)).to.be.below(0.04);
-      },
-    ));
+    returning({ bytesPerMs: LINK.fast, parts: limitsWith(COSTS.byNumber) }, async ({ reaches, shareOf }) => {
+      expect(shareOf((await reaches("lastIndex", 0.9)).appliedIndex)).to.be.below(0.04);
+    }));
 
   it("but applies in the pauses of a slow link", () =>
     returning({ bytesPerMs: LINK.slow }, async ({ reaches, shareOf }) => {

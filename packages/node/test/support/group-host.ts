@@ -5,6 +5,7 @@ import type { GroupHost } from "../../dist/group/group-host.js";
 import type { KnownMembers } from "../../dist/group/members/view.js";
 import { FIRST_GROUP } from "../../dist/group/open-group.js";
 import { SILENT } from "./silent-logger.js";
+import { CATCH_UP_LIMITS } from "../../dist/group/replica/catch-up-limits.js";
 
 const ignore = (): null => null;
 
@@ -25,6 +26,8 @@ export function hostWith(
   return {
     id: FIRST_GROUP,
     isEmbedded: false,
+    catchUpLimits: CATCH_UP_LIMITS,
+    raftLimits: {},
     logger: SILENT,
     timings: new Timings(),
     spaceLevel: () => SPACE.writes,

@@ -35,6 +35,8 @@ export interface SimulatedClusterOptions {
   readonly hasNames?: boolean;
   /** Parts that only the named members get, such as `{ n2: { logFormat: 6 } }`. */
   readonly partsOf?: Readonly<Record<string, NodeParts>>;
+  /** The parts of all members. */
+  readonly parts?: NodeParts;
 }
 
 /** Whole nodes on simulated machines. Its methods are called from the driver, the process that also runs the clients. */
@@ -64,13 +66,20 @@ export class SimulatedCluster {
   constructor(
     world: World,
     product: Product,
-    { nodes = 3, witnesses = 0, settings = {}, partsOf = {}, hasNames = false }: SimulatedClusterOptions,
+    {
+      nodes = 3,
+      witnesses = 0,
+      settings = {},
+      parts = {},
+      partsOf = {},
+      hasNames = false,
+    }: SimulatedClusterOptions,
   ) {
     this.world = world;
     this.#hasNames = hasNames;
     this.product = product;
     this.backup = new SimulatedBackup(world, product);
-    this.parts = { protocols: [product.etcdApi] };
+    this.parts = { protocols: [product.etcdApi], ...parts };
     this.partsOf = new Map(Object.entries(partsOf));
     this.#common = { ...DEFAULTS, ...settings };
     this.driver = this.newMachine("driver").spawn((error) => world.fail(error));

@@ -2,9 +2,8 @@ import type { CommandResult, StateMachine } from "@raftkv/fsm";
 import { LogCompactedError, LogRangeError, logIndex } from "raft-ts";
 import type { Frame, GroupId, IndexRange, LogIndex, LogWriter, Term } from "raft-ts";
 import { clearTimeout, delay, nextTurn, performance, setTimeout, type Timer } from "@raftkv/base/timers";
+import type { CatchUpLimits } from "./catch-up-limits.js";
 
-/** The most bytes in one batch, about 20 ms of work for small entries (C5). A larger entry is applied alone. */
-const APPLY_BYTES_MAX = 512 * 1024;
 /** A read of the disk lasts several turns of a busy event loop, so it fetches several batches of large entries. */
 const READ_BYTES_MAX = 4 * 1024 * 1024;
 /** Each entry is verified, so a read is also limited by their number (C5). */
@@ -17,18 +16,10 @@ const LAZY_BATCH_ENTRIES = 128;
 const LAZY_BATCH_MS = 25;
 /** Small entries can have large results, so a batch also ends when its results reach this size (C7). */
 const ANSWER_BYTES_MAX = 4 * 1024 * 1024;
-/**
- * A majority needs only the log, so missed entries hold the applier back when they arrive (R42). `entryMs` and
- * `bytesPerMs` estimate what their fetching costs the leader and this member, so a slow link leaves time for applying.
- * `aheadMsMax` bridges the leader's pauses. After `msMax` of one backlog the applier waits no more, so that the
- * unapplied log stays bounded.
- */
-const FETCHING = { entryMs: 0.006, bytesPerMs: 100_000, aheadMsMax: 100, msMax: 5_000 };
-/** An append takes several turns of the event loop, so the batches between them are short during the fetching. */
-const FETCHING_APPLY_BYTES_MAX = 64 * 1024;
 
 export interface ApplierOptions {
   readonly group: GroupId;
+  readonly limits: CatchUpLimits;
   readonly log: Pick<LogWriter, "cached" | "read">;
   /** Returns the current state machine, which changes when a snapshot is installed. */
   readonly machine: () => Pick<StateMachine, "apply">;
@@ -113,11 +104,12 @@ export class Applier implements Applies {
   }
 
   giveWay(entries: number, bytes: number): void {
+    const { limits } = this.#options;
     const nowMs = performance.now();
     const fetching = (this.#fetching ??= { sinceMs: nowMs, untilMs: nowMs });
-    const costMs = entries * FETCHING.entryMs + bytes / FETCHING.bytesPerMs;
+    const costMs = entries * limits.entryMs + bytes / limits.bytesPerMs;
     const untilMs = Math.max(fetching.untilMs, nowMs) + costMs;
-    fetching.untilMs = Math.min(untilMs, nowMs + FETCHING.aheadMsMax, fetching.sinceMs + FETCHING.msMax);
+    fetching.untilMs = Math.min(untilMs, nowMs + limits.aheadMsMax, fetching.sinceMs + limits.msMax);
   }
 
   hurry(): void {
@@ -182,6 +174,7 @@ export class Applier implements Applies {
   }
 
   async #applyNext(): Promise<void> {
+    const { limits } = this.#options;
     const frames = await this.#read();
     if (frames === null) return;
     // The state machine may stop early, at `ANSWER_BYTES_MAX`. It returns one result for each entry that it applied.
@@ -191,8 +184,8 @@ export class Applier implements Applies {
         await delay(Math.ceil(waitMs));
         continue;
       }
-      const isFetching = waitMs > -FETCHING.aheadMsMax;
-      const batch = batchAt(frames, at, isFetching ? FETCHING_APPLY_BYTES_MAX : APPLY_BYTES_MAX);
+      const isFetching = waitMs > -limits.aheadMsMax;
+      const batch = batchAt(frames, at, isFetching ? limits.fetchingBatchBytesMax : limits.batchBytesMax);
       const startMs = performance.now();
       const results = await this.#options.machine().apply(batch, ANSWER_BYTES_MAX);
       this.#options.onTook(performance.now() - startMs);
@@ -221,7 +214,7 @@ export class Applier implements Applies {
     const readAhead = this.#readAhead;
     this.#readAhead = null;
     try {
-      const cached = this.#cached(from, APPLY_BYTES_MAX);
+      const cached = this.#cached(from, this.#options.limits.batchBytesMax);
       if (cached !== null) return cached;
       const ahead = await readAhead;
       const frames = ahead?.[0]?.index === from ? ahead : await this.#readDisk(from);

@@ -4,6 +4,7 @@ import { nextTurn } from "@raftkv/base/timers";
 import { LogCompactedError, LogRangeError, groupId, logIndex } from "raft-ts";
 import { Applier } from "../../../dist/group/replica/applier.js";
 import { frameOf } from "../../support/core-values.js";
+import { CATCH_UP_LIMITS } from "../../../dist/group/replica/catch-up-limits.js";
 
 // `Applier` feeds committed entries to the state machine in batches. It is suspended while a snapshot is installed, and
 // `resume` takes that snapshot's index. `commit(n)` commits up to index n, and `applied()` returns the applied index.
@@ -14,6 +15,7 @@ function member(readFailure?: Error) {
   const cached = (_group: number, from: number, to: number) =>
     readFailure ? null : Array.from({ length: to - from }, (_, at) => frameOf(from + at, 1));
   const applier = new Applier({
+    limits: CATCH_UP_LIMITS,
     group: groupId(1),
     appliedIndex: logIndex(0),
     log: { cached, read: () => Promise.reject(readFailure) },

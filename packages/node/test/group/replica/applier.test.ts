@@ -6,6 +6,7 @@ import { until } from "@raftkv/kit";
 import { Applier } from "../../../dist/group/replica/applier.js";
 import type { ApplierOptions } from "../../../dist/group/replica/applier.js";
 import { frameOf } from "../../support/core-values.js";
+import { CATCH_UP_LIMITS } from "../../../dist/group/replica/catch-up-limits.js";
 
 const read = () => expect.fail("the disk is read");
 
@@ -24,6 +25,7 @@ function applierOver(
   const cached = (_group: number, from: number, to: number) =>
     Array.from({ length: to - from }, (_, at) => frameOf(from + at, from + at + 10));
   const applier = new Applier({
+    limits: CATCH_UP_LIMITS,
     group: groupId(1),
     log: { cached, read },
     machine: () => ({ apply }),
