@@ -3,6 +3,7 @@ export * from "./base/address.js";
 export * from "./base/ending-signals.js";
 export * from "./base/nohup.js";
 export * from "./base/process-table.js";
+export * from "./base/socket-table.js";
 export * from "./child/child.js";
 export * from "./child/guard.js";
 export * from "./child/job.js";

@@ -1,8 +1,9 @@
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import type { Socket } from "node:net";
 import { CLEAR, Door, Link } from "@raftkv/server/proxy";
+import { holdsSocket, socketTable } from "@raftkv/launcher";
 import type { Direction, Quality } from "@raftkv/server/proxy";
-import { isMadeBy } from "./socket-owner.js";
+import { holdsSocket, socketTable } from "@raftkv/launcher";
 
 /** Node.js announces each outgoing connection of this process here. */
 const DIALS = "net.client.socket";
@@ -128,4 +129,14 @@ export class ProgramLinks {
     process.nextTick(() => process.nextTick(() => this.#ownSockets.set(socket, socket.localPort)));
     socket.once("close", () => setTimeout(() => this.#ownSockets.delete(socket), ACCEPT_MS).unref());
   };
+}
+
+/**
+ * Returns whether one of these processes may have made the accepted connection. One that is closed already has no
+ * owner. It counts too, because a client dials more nodes than it keeps.
+ */
+function isMadeBy(pids: readonly number[], accepted: Socket): boolean {
+  if (pids.length === 0) return false;
+  const socket = socketTable().find((row) => row.localPort === accepted.remotePort && row.remotePort === accepted.localPort);
+  return socket !== undefined && (socket.inode === "0" || pids.some((pid) => holdsSocket(pid, socket)));
 }

@@ -26,7 +26,7 @@ const LISTINGS_MAX = 8;
 export const BACKGROUND_INPUT = "/dev/null 120500";
 
 /** Any look at a process may fail, because the process is gone or hidden, or the system has no /proc. */
-function orNull(look: () => string): string | null {
+export function orNull<T>(look: () => T): T | null {
   try {
     return look();
   } catch {
@@ -34,7 +34,7 @@ function orNull(look: () => string): string | null {
   }
 }
 
-const procText = (pid: number, file: string) => orNull(() => readFileSync(`/proc/${pid}/${file}`, "utf8"));
+export const procText = (pid: number, file: string) => orNull(() => readFileSync(`/proc/${pid}/${file}`, "utf8"));
 const ps = (...args: string[]) =>
   orNull(() => execFileSync("ps", args, { encoding: "utf8", stdio: "pipe", maxBuffer: Infinity }).trim());
 /** Checks whether /proc exists and uses our pids. In a pid namespace, it may still be the host's. */

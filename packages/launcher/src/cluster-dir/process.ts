@@ -2,36 +2,25 @@
 import { execFileSync } from "node:child_process";
 import { readFileSync, realpathSync, statSync } from "node:fs";
 import { dirname } from "node:path";
-import { exists, rowFromProc } from "../base/process-table.js";
+import { exists, orNull, procText, rowFromProc } from "../base/process-table.js";
 
 /** Returns the command line of a process, or null if the process does not exist or is a zombie. */
 export function commandLineOf(pid: number): string | null {
-  try {
-    const text = readFileSync(`/proc/${pid}/cmdline`, "utf8");
-    return text === "" ? null : text.replaceAll("\0", " ").trim();
-  } catch {
-    return process.platform === "linux" ? null : fromPs(pid, "command");
-  }
+  const text = procText(pid, "cmdline");
+  if (text === null) return process.platform === "linux" ? null : fromPs(pid, "command");
+  return text === "" ? null : text.replaceAll("\0", " ").trim();
 }
 
 function fromPs(pid: number, field: string, env = process.env): string | null {
-  try {
-    const args = ["-ww", "-o", `${field}=`, "-p", String(pid)];
-    const text = execFileSync("ps", args, { encoding: "utf8", env, stdio: "pipe" }).trim();
-    return text === "" ? null : text;
-  } catch {
-    return null;
-  }
+  const args = ["-ww", "-o", `${field}=`, "-p", String(pid)];
+  return orNull(() => execFileSync("ps", args, { encoding: "utf8", env, stdio: "pipe" }).trim()) || null;
 }
 
 /** Checks whether a signal such as SIGSTOP has paused the process. */
 export function isPaused(pid: number | null): boolean {
   if (pid === null) return false;
-  try {
-    return /^State:\s+T/m.test(readFileSync(`/proc/${pid}/status`, "utf8"));
-  } catch {
-    return fromPs(pid, "state")?.startsWith("T") === true;
-  }
+  const status = procText(pid, "status");
+  return status === null ? fromPs(pid, "state")?.startsWith("T") === true : /^State:\s+T/m.test(status);
 }
 
 /** `ending` means that the process is exiting but may still hold its ports and its data directory. */

@@ -1,12 +1,11 @@
-import { readFileSync, readdirSync, readlinkSync } from "node:fs";
 import { createServer } from "node:net";
 import { CliError, EXIT } from "@raftkv/base/command";
 import { splitAddress } from "../base/address.js";
 import type { AddressParts } from "../base/address.js";
+import { processTable } from "../base/process-table.js";
+import { holdsSocket, socketTable } from "../base/socket-table.js";
 import { commandLineOf } from "../cluster-dir/process.js";
 
-/** The value of the state column in /proc/net/tcp for a listening socket. */
-const LISTEN_STATE = "0A";
 const COMMAND_CHARACTERS_MAX = 40;
 const FREE_PORT_TRIES = 50;
 /**
@@ -26,41 +25,6 @@ export function listenFault({ host, port }: AddressParts): Promise<string | null
   });
 }
 
-/** Returns the inodes of the sockets that listen on the port. The set is empty on a system without /proc. */
-function listeningInodes(port: number): Set<string> {
-  const inodes = new Set<string>();
-  for (const path of ["/proc/net/tcp", "/proc/net/tcp6"]) {
-    let table: string;
-    try {
-      table = readFileSync(path, "utf8");
-    } catch {
-      continue;
-    }
-    for (const line of table.split("\n").slice(1)) {
-      // Columns 2, 4 and 10 are the local ADDRESS:PORT in hexadecimal, the state and the inode.
-      const [, local = "", , state, , , , , , inode = "0"] = line.trim().split(/\s+/);
-      if (state === LISTEN_STATE && Number.parseInt(local.split(":")[1] ?? "", 16) === port)
-        inodes.add(inode);
-    }
-  }
-  return inodes;
-}
-
-function holdsSocket(pid: string, inodes: ReadonlySet<string>): boolean {
-  try {
-    return readdirSync(`/proc/${pid}/fd`).some((fd) => {
-      try {
-        const inode = /^socket:\[(\d+)\]$/.exec(readlinkSync(`/proc/${pid}/fd/${fd}`))?.[1];
-        return inode !== undefined && inodes.has(inode);
-      } catch {
-        return false;
-      }
-    });
-  } catch {
-    return false;
-  }
-}
-
 /** Shortens a command line for a message by removing directory names and truncating the rest. */
 function shortCommand(command: string): string {
   const names = command.replaceAll(/(^| )\/\S*\/(?=\S)/g, "$1");
@@ -69,11 +33,10 @@ function shortCommand(command: string): string {
 
 /** Describes the process that listens on the port, as in `pid 4711 (node server.js)`. Returns null if unknown. */
 export function portHolder(port: number): string | null {
-  const inodes = listeningInodes(port);
-  if (inodes.size === 0) return null;
-  const pid = readdirSync("/proc").find((name) => /^\d+$/.test(name) && holdsSocket(name, inodes));
+  const socket = socketTable().find(({ isListening, localPort }) => isListening && localPort === port);
+  const pid = socket && processTable().find((row) => holdsSocket(row.pid, socket))?.pid;
   if (pid === undefined) return null;
-  const command = commandLineOf(Number(pid));
+  const command = commandLineOf(pid);
   const [, directory, name] = / node start --data-dir (.+)\/(n\d) --name \2 /s.exec(command ?? "") ?? [];
   if (directory !== undefined) return `pid ${pid} (${name} of the cluster in ${directory})`;
   return command === null ? `pid ${pid}` : `pid ${pid} (${shortCommand(command)})`;
