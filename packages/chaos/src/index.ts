@@ -5,8 +5,6 @@ export * from "./faults/nemesis.js";
 export * from "./faults/pauses.js";
 export * from "./faults/program-faults.js";
 export * from "./faults/schedule.js";
-export * from "./output/file-tap.js";
-export * from "./output/pipe-tap.js";
 export * from "./report/html.js";
 export * from "./report/latency.js";
 export * from "./report/page.js";

@@ -1,10 +1,10 @@
 // Runs the shell commands that call a running service: that of --load, and that of --check-each. No fault is aimed at
 // them, and only the last lines of their output are kept.
-import { readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Context } from "@raftkv/base/command";
 import { Child, waitUntil } from "@raftkv/launcher";
-import { FileTap } from "../output/file-tap.js";
+import { Tap } from "../output/tap.js";
 import { CANNOT_RUN, GRACE_MS } from "./supervisor.js";
 import { keepLast } from "../report/timeline.js";
 
@@ -16,16 +16,16 @@ const LAST_RUN_MS = 1_000;
 /** The first fault waits no longer for the end of a run. After a fault, only a run of a whole minute counts as endless. */
 const FIRST_RUN_MS = 15_000;
 /**
- * A shell repeats the load, since a `Child` for each `curl` would start a guard process each time. `$0` is the load's
- * command, and `$1` is the start of the paths of these files:
- * - `$1.on` is made by us, and the loop ends when we remove it.
- * - `$1.run` is made as a run begins, and becomes `$1.passed` if that exits with 0. Both have its start as their time.
- * - `$1.failed` holds the exit code of the latest run that has failed.
+ * A shell repeats the load `$0` while the file `$1` exists, since a `Child` for each `curl` would start a guard process
+ * each time. It prints an empty line as a run begins, and the run's exit code as it ends.
  */
-const LOOP = `while [ -e "$1.on" ]; do
-  : >"$1.run"
-  if /bin/sh -c "$0"; then mv -f "$1.run" "$1.passed"; else echo $? >"$1.failed"; fi; sleep 0.1
-done </dev/null`;
+const LOOP = `while [ -e "$1" ]; do echo; /bin/sh -c "$0" >&2; echo $?; sleep 0.1; done </dev/null`;
+
+interface LoadRun {
+  readonly beganMs: number;
+  /** It is null until the run has ended. */
+  code: string | null;
+}
 
 export class Callers {
   /** The last lines that the load has printed, and those of the latest check. */
@@ -35,8 +35,12 @@ export class Callers {
   /** The running shells, each with the promise of its exit code. */
   readonly #running = new Map<Child, Promise<number>>();
   #load: Child | null = null;
-  /** Whether the load has passed before the first fault. It is null until then. */
-  #isQuick: boolean | null = null;
+  /** The runs of the load, without those before the latest `awaitLoad` that had ended by then. */
+  #runs: LoadRun[] = [];
+  /** Whether a run has succeeded within the limit. One that does not end has then hung, and is not endless. */
+  #endsInTime = false;
+  /** Whether the first fault came before any run had ended. */
+  #isSlow = false;
 
   constructor(context: Context, directory: string) {
     this.#context = context;
@@ -48,36 +52,37 @@ export class Callers {
   }
 
   startLoad(command: string): void {
-    const path = join(this.#directory, "load");
-    writeFileSync(`${path}.on`, "");
-    this.#load = this.#start([LOOP, command, path], this.output.load);
+    const path = join(this.#directory, "load.on");
+    writeFileSync(path, "");
+    this.#load = this.#start([LOOP, command, path], this.output.load, (line) => this.#noteRun(line));
+  }
+
+  #noteRun(line: string): void {
+    const run = this.#runs.at(-1);
+    if (line === "" || run === undefined) return void this.#runs.push({ beganMs: performance.now(), code: null });
+    run.code = line;
+    this.#endsInTime ||= line === "0" && performance.now() - run.beganMs < CHECK_LIMIT_MS;
   }
 
   /**
    * Waits until a run of the load that begins from now on has succeeded, the load proves endless, or `over` fires, and
    * then returns null. After a minute it returns how the load has failed. A slow load gets two, to finish its run first.
    */
-  async awaitLoad(over: AbortSignal): Promise<string | null> {
-    const [load, isQuick] = [this.#load, this.#isQuick];
+  async awaitLoad(isFirst: boolean, over: AbortSignal): Promise<string | null> {
+    const load = this.#load;
     if (load === null) return null;
-    const path = join(this.#directory, "load");
-    const timeOf = (name: string) => statSync(`${path}.${name}`, { throwIfNoEntry: false })?.mtimeMs ?? NaN;
-    const sinceMs = Date.now();
-    const hasPassed = (): boolean => timeOf("passed") > sinceMs;
-    // Once a run has succeeded within the limit, one that does not end has hung. The file's renaming has set its ctime.
-    const passed = statSync(`${path}.passed`, { throwIfNoEntry: false });
-    const mustEnd =
-      isQuick === true || (passed !== undefined && passed.ctimeMs - passed.mtimeMs < CHECK_LIMIT_MS);
-    const endlessMs = isQuick === null ? FIRST_RUN_MS : mustEnd ? Infinity : CHECK_LIMIT_MS;
-    const isEndless = (): boolean => this.#running.has(load) && Date.now() - timeOf("run") > endlessMs;
-    const works = await waitUntil(() => hasPassed() || isEndless() || over.aborted, {
-      limitMs: isQuick === false ? 2 * CHECK_LIMIT_MS : CHECK_LIMIT_MS,
-    });
-    this.#isQuick ??= hasPassed();
+    const sinceMs = performance.now();
+    const runs = (this.#runs = this.#runs.slice(-1).filter(({ code }) => code === null));
+    const hasPassed = (): boolean => runs.some(({ beganMs, code }) => beganMs >= sinceMs && code === "0");
+    const endlessMs = isFirst ? FIRST_RUN_MS : this.#endsInTime ? Infinity : CHECK_LIMIT_MS;
+    const isEndless = (): boolean => this.#running.has(load) && performance.now() - (runs.at(-1)?.beganMs ?? NaN) > endlessMs;
+    const limitMs = this.#isSlow ? 2 * CHECK_LIMIT_MS : CHECK_LIMIT_MS;
+    const works = await waitUntil(() => hasPassed() || isEndless() || over.aborted, { limitMs });
+    if (isFirst) this.#isSlow = !hasPassed();
     if (works) return null;
-    const hasFailed = timeOf("failed") > sinceMs;
+    const failed = runs.findLast(({ code }) => code !== null && code !== "0");
     await this.stopLoad();
-    return hasFailed ? `last exited with ${readFileSync(`${path}.failed`, "utf8").trim()}` : "hung";
+    return failed === undefined ? "hung" : `last exited with ${failed.code}`;
   }
 
   async stopLoad(): Promise<void> {
@@ -117,18 +122,19 @@ export class Callers {
     await Promise.all(this.#running.values());
   }
 
-  /** Starts `sh -c` with these arguments, and keeps the last lines of its output in `lines`. */
-  #start(script: readonly string[], lines: string[]): Child {
-    const tap = new FileTap(this.#directory, (line) => keepLast(lines, line));
+  /** Starts `sh -c`, and keeps the last lines of its output in `lines`, except for those that `onOutput` takes. */
+  #start(script: readonly string[], lines: string[], onOutput?: (line: string) => void): Child {
+    const err = new Tap(this.#directory, (line) => keepLast(lines, line));
+    const out = onOutput === undefined ? err : new Tap(this.#directory, onOutput);
     const options = {
       graceMs: GRACE_MS,
       endsWithCommand: true,
       hasDaemons: true,
-      output: [tap.fd, tap.fd] as const,
+      output: [out.fd, err.fd] as const,
     };
     const child = new Child(["/bin/sh", "-c", ...script], this.#context, options);
-    const ended = child.run().finally(() => {
-      tap.finish();
+    const ended = child.run().finally(async () => {
+ await Promise.all([...new Set([out, err])].map((tap) => tap.finish()));
       this.#running.delete(child);
     });
     this.#running.set(child, ended);

@@ -146,7 +146,6 @@ export class Run {
     const timer = setTimeout(() => program.supervisor.stop(), patienceMs);
     await Promise.all([this.#programEnded, program.callers.close()]);
     clearTimeout(timer);
-    program.recorder.close();
   }
 
   /** Makes a run without a failure INCOMPLETE if it has tested too little. */

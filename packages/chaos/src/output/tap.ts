@@ -1,0 +1,60 @@
+import { execFileSync } from "node:child_process";
+import { closeSync, constants, openSync, rmSync } from "node:fs";
+import { Socket } from "node:net";
+import { join } from "node:path";
+import { StringDecoder } from "node:string_decoder";
+import { stripVTControlCharacters } from "node:util";
+import { waitUntil } from "@raftkv/launcher";
+import { LINE_LENGTH_MAX } from "../report/timeline.js";
+
+/** A pipe that is still open this long after its run belongs to a daemon. */
+const DRAIN_MS = 1_000;
+
+/**
+ * A pipe that reports the lines which a run writes to it, and passes them on to a stream, as `tee` does. It is a named
+ * pipe, because those of Node.js are sockets, on which `echo > /dev/stderr` fails. In a file that would erase lines.
+ */
+export class Tap {
+  /** The descriptor for the program. */
+  readonly fd: number;
+  readonly #source: Socket;
+  readonly #onLine: (line: string) => void;
+  readonly #decoder = new StringDecoder();
+  /** The start of a line whose end has not come yet. It is cut short, so that it cannot fill the memory. */
+  #openLine = "";
+  #isFinishing = false;
+
+  constructor(directory: string, onLine: (line: string) => void, into?: NodeJS.WritableStream) {
+    const path = join(directory, "pipe");
+    execFileSync("mkfifo", [path], { env: { PATH: `/usr/bin:/bin:${process.env["PATH"]}` } });
+    const fd = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
+    this.fd = openSync(path, constants.O_WRONLY);
+    rmSync(path);
+    this.#onLine = onLine;
+    this.#source = new Socket({ fd, writable: false }).unref();
+    // One piece is taken in each turn of the event loop, so that a flood does not delay the faults.
+    const resume = (): void => void setImmediate(() => this.#source.resume());
+    this.#source.on("data", (bytes: Buffer) => {
+      this.#source.pause();
+      this.#report(this.#decoder.write(bytes));
+      if (into?.write(bytes) === false && !this.#isFinishing) into.once("drain", resume);
+      else resume();
+    });
+  }
+
+  /** Takes the rest of the output once the run has ended, however slow the stream's reader is. */
+  async finish(): Promise<void> {
+    closeSync(this.fd);
+    this.#isFinishing = true;
+    this.#source.resume();
+    await waitUntil(() => !this.#source.readable, { limitMs: DRAIN_MS, everyMs: 1 });
+    this.#isFinishing = false;
+    if (this.#openLine !== "") this.#report("\n");
+  }
+
+  #report(text: string): void {
+    const lines = (this.#openLine + text).split(/\r?\n/);
+    this.#openLine = (lines.pop() ?? "").slice(0, LINE_LENGTH_MAX);
+    for (const line of lines) this.#onLine(stripVTControlCharacters(line));
+  }
+}
