@@ -18,6 +18,7 @@ export class OwnClient extends Meter implements Load {
   /** The longest time between two acknowledged puts. */
   longestGapMs = 0;
   readonly #timeline: Timeline;
+  readonly #stopped = new AbortController();
 
   constructor(timeline: Timeline) {
     super();
@@ -39,11 +40,15 @@ export class OwnClient extends Meter implements Load {
     this.waitingSinceMs = endMs;
   }
 
-  /** Runs until `over` fires, and returns the first failure or null. `signal` interrupts it. */
-  async run(client: Client, signal: AbortSignal, over: AbortSignal): Promise<Error | null> {
+  stop(): void {
+ this.#stopped.abort();
+}
+
+  /** Runs until `stop`, and returns the first failure or null. `signal` interrupts it. */
+  async run(client: Client, signal: AbortSignal): Promise<Error | null> {
     // The keys go with the cluster, so they need neither a lease nor a budget.
     const keys = { prefix: PREFIX, count: LOAD.callers * KEYS_PER_CALLER, lease: null, valueBytes: 64 };
     const parts = { budget: { spend: () => null }, meter: this, registers: new Registers(client, keys) };
-    return (await runLoad(LOAD, parts, signal, over)).failure;
+    return (await runLoad(LOAD, parts, signal, this.#stopped.signal)).failure;
   }
 }

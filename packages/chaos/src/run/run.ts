@@ -1,18 +1,10 @@
 // Carries out `raftkv chaos`. The *program* is the user's command, if one is given. With --check or --check-each it is
 // a *service*, which runs until it is stopped. A run has three phases:
 // 1. The scratch cluster starts, and our *own client* connects to it.
-// 2. Three flows run side by side:
-//    - `#runOwnClient` reads and writes, and so judges the cluster. It is stopped once the other two have ended.
-//    - `#runProgram` runs the program, and then --check.
-//    - `#injectFaults` plays the faults, and then stops a service.
-// 3. `run` stops the program, settles the verdict, and closes the cluster.
+// 2. Our own client reads and writes, and so judges the cluster. Meanwhile the program runs, and the faults are played.
+// 3. `run` stops the program, and closes the cluster.
 //
-// Phase 2 ends in one of two ways:
-// - In order: a flow that ends or fails fires `#faultsOver`. The others see that and finish, and `run` waits for them.
-// - Early: `#endEarly` fires `#closing` after a broken cluster, an error or Ctrl-C, and phase 3 begins at once.
-//
-// `failure` has three sources, from the strongest to the weakest. `#endEarly` replaces a program's failure, because a
-// broken cluster explains that. `#failProgram` keeps the first. `#settleVerdict` adds one only if there is none.
+// Phase 2 ends in order once the faults are over, or at once through `#endEarly`.
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@raftkv/client";
@@ -48,7 +40,6 @@ export class Run {
   /** The kinds of fault that count as tested: any program was connected, and those aimed at it had an effect. */
   readonly met = new Set<string>();
   readonly writes = new ProgramWrites();
-  failure: Failure | null = null;
   /** It is null until the cluster has started. */
   ownClient: OwnClient | null = null;
 
@@ -63,6 +54,9 @@ export class Run {
   readonly #closing = new AbortController();
   /** The program reaches the nodes through these proxies, which count its connections. */
   readonly #links = new ProgramLinks();
+  /** Why the run has ended early, and the program's first failure. */
+  #earlyEnd: Failure | null = null;
+  #programFailure: Failure | null = null;
   /** Our own client's connection. It is null until the cluster has started. */
   #connection: Client | null = null;
   /** Both are null until phase 2, and stay null without a program. */
@@ -93,6 +87,16 @@ export class Run {
       mark: (text) => this.#mark(text),
       rest: (ms) => this.#rest(ms),
     };
+  }
+
+  /** A broken cluster explains a program's failure, so it comes first. A run that has tested too little is INCOMPLETE. */
+  get failure(): Failure | null {
+    const reason = whyUntested(this.#stage);
+    return this.#earlyEnd ?? this.#programFailure ?? (reason === null ? null : { of: NOBODY, reason });
+  }
+
+  get #hasFailed(): boolean {
+    return (this.#earlyEnd ?? this.#programFailure) !== null;
   }
 
   get hasRecordedOutput(): boolean {
@@ -131,9 +135,7 @@ export class Run {
 
     // The program is stopped while the cluster still runs. It has got a Ctrl-C too, so it then has time to exit by itself.
     await this.#stopProgram(interrupted.aborted ? GRACE_MS : 0);
-    // The logs are kept only for a real failure, so this comes before the verdict on a run that has tested too little.
-    this.cluster.isKept = this.failure !== null && !interrupted.aborted;
-    this.#settleVerdict();
+    this.cluster.isKept = this.#hasFailed && !interrupted.aborted;
     // The verdict is final before the nodes are stopped, so their exits do not count as failures.
     this.#closing.abort();
     await Promise.all([this.#connection?.close(), this.cluster.close(), this.#links.close()]);
@@ -146,12 +148,6 @@ export class Run {
     const timer = setTimeout(() => program.supervisor.stop(), patienceMs);
     await Promise.all([this.#programEnded, program.callers.close()]);
     clearTimeout(timer);
-  }
-
-  /** Makes a run without a failure INCOMPLETE if it has tested too little. */
-  #settleVerdict(): void {
-    const reason = whyUntested(this.#stage);
-    if (reason !== null) this.failure ??= { of: NOBODY, reason };
   }
 
   /** Carries out the first two phases. */
@@ -177,8 +173,7 @@ export class Run {
     this.ownClient = ownClient;
     void this.#pollNodes();
 
-    const othersEnded = new AbortController();
-    const ownClientEnded = this.#runOwnClient(ownClient, connection, othersEnded.signal);
+    const ownClientEnded = this.#runOwnClient(ownClient, connection);
     if (program !== null) {
       this.#context.err.write("the faults begin once the program connects to RAFTKV_ENDPOINTS\n");
       void this.writes.follow(connection, timeline, closing);
@@ -188,7 +183,7 @@ export class Run {
     }
     await this.#injectFaults(program, ownClient, calms);
     await this.#programEnded;
-    othersEnded.abort();
+    ownClient.stop();
     await ownClientEnded;
   }
 
@@ -214,9 +209,9 @@ export class Run {
     }
   }
 
-  /** Runs our own client until `stop` fires. Its failure is blamed on the cluster, unless a program has interfered. */
-  async #runOwnClient(ownClient: OwnClient, connection: Client, stop: AbortSignal): Promise<void> {
-    const failure = await ownClient.run(connection, this.#closing.signal, stop);
+  /** Runs our own client until it is stopped. Its failure is blamed on the cluster, unless a program has interfered. */
+  async #runOwnClient(ownClient: OwnClient, connection: Client): Promise<void> {
+    const failure = await ownClient.run(connection, this.#closing.signal);
     if (failure === null) return;
     this.#faultsOver.abort();
     const hasProgram = this.#plan.program.length > 0;
@@ -231,9 +226,9 @@ export class Run {
     await program.run();
     this.#faultsOver.abort();
     const { check } = this.#plan;
-    if (check === null || this.failure !== null || !program.hasConnected) return;
+    if (check === null || this.#hasFailed || !program.hasConnected) return;
     await program.runFinalCheck(check);
-    if (this.failure !== null) program.checkOutput = program.recorder.lastLines;
+    if (this.#hasFailed) program.checkOutput = program.recorder.lastLines;
   }
 
   /** Waits for the program to connect, plays the faults, and stops a service. */
@@ -242,7 +237,6 @@ export class Run {
       ownClient,
       supervisor: program?.supervisor ?? null,
       reporter: this.#reporter,
-      hasFailed: () => this.failure !== null,
     });
     const endFaults = (): void => this.#faultsOver.abort();
     const play = (): Promise<void> =>
@@ -259,7 +253,7 @@ export class Run {
 
   /** Blames the program, and ends the faults. The flows then end in order, and the cluster may yet take the blame. */
   #failProgram(reason: string): void {
-    this.failure ??= {
+    this.#programFailure ??= {
       of: "program",
       reason: this.#links.opened === 0 ? `${reason}, and ${NEVER_CONNECTED}` : reason,
     };
@@ -274,7 +268,7 @@ export class Run {
   /** Ends the run at once. `of` is who is to blame. */
   #endEarly(reason: string, of: Failure["of"]): void {
     if (this.#closing.signal.aborted) return;
-    this.failure = { of, reason };
+    this.#earlyEnd = { of, reason };
     this.#closing.abort();
     this.#faultsOver.abort();
   }
