@@ -1,7 +1,6 @@
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import type { Socket } from "node:net";
 import { CLEAR, Door, Link } from "@raftkv/server/proxy";
-import { holdsSocket, socketTable } from "@raftkv/launcher";
 import type { Direction, Quality } from "@raftkv/server/proxy";
 import { holdsSocket, socketTable } from "@raftkv/launcher";
 
