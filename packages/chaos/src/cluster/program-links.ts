@@ -136,6 +136,8 @@ export class ProgramLinks {
  */
 function isMadeBy(pids: readonly number[], accepted: Socket): boolean {
   if (pids.length === 0) return false;
-  const socket = socketTable().find((row) => row.localPort === accepted.remotePort && row.remotePort === accepted.localPort);
+  const socket = socketTable().find(
+    (row) => row.localPort === accepted.remotePort && row.remotePort === accepted.localPort,
+  );
   return socket !== undefined && (socket.inode === "0" || pids.some((pid) => holdsSocket(pid, socket)));
 }

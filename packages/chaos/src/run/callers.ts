@@ -59,7 +59,8 @@ export class Callers {
 
   #noteRun(line: string): void {
     const run = this.#runs.at(-1);
-    if (line === "" || run === undefined) return void this.#runs.push({ beganMs: performance.now(), code: null });
+    if (line === "" || run === undefined)
+      return void this.#runs.push({ beganMs: performance.now(), code: null });
     run.code = line;
     this.#endsInTime ||= line === "0" && performance.now() - run.beganMs < CHECK_LIMIT_MS;
   }
@@ -75,7 +76,8 @@ export class Callers {
     const runs = (this.#runs = this.#runs.slice(-1).filter(({ code }) => code === null));
     const hasPassed = (): boolean => runs.some(({ beganMs, code }) => beganMs >= sinceMs && code === "0");
     const endlessMs = isFirst ? FIRST_RUN_MS : this.#endsInTime ? Infinity : CHECK_LIMIT_MS;
-    const isEndless = (): boolean => this.#running.has(load) && performance.now() - (runs.at(-1)?.beganMs ?? NaN) > endlessMs;
+    const isEndless = (): boolean =>
+      this.#running.has(load) && performance.now() - (runs.at(-1)?.beganMs ?? NaN) > endlessMs;
     const limitMs = this.#isSlow ? 2 * CHECK_LIMIT_MS : CHECK_LIMIT_MS;
     const works = await waitUntil(() => hasPassed() || isEndless() || over.aborted, { limitMs });
     if (isFirst) this.#isSlow = !hasPassed();
@@ -134,7 +136,7 @@ export class Callers {
     };
     const child = new Child(["/bin/sh", "-c", ...script], this.#context, options);
     const ended = child.run().finally(async () => {
- await Promise.all([...new Set([out, err])].map((tap) => tap.finish()));
+      await Promise.all([...new Set([out, err])].map((tap) => tap.finish()));
       this.#running.delete(child);
     });
     this.#running.set(child, ended);

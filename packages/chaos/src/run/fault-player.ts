@@ -56,7 +56,10 @@ export class FaultPlayer {
     const fault = await this.#strike(planned);
     const start = waits ? this.#now() : called;
     const isTooLate = faultsOver.aborted;
-    if (waits && isTooLate) return fault.end().then(() => timeline.nowMs());
+    if (waits && isTooLate) {
+      await fault.end();
+      return timeline.nowMs();
+    }
 
     const span = timeline.begin("faults", kind, `${kind}: ${fault.label}`, start.atMs);
     timeline.mark(span.label, start.atMs);

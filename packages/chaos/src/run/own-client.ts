@@ -41,8 +41,8 @@ export class OwnClient extends Meter implements Load {
   }
 
   stop(): void {
- this.#stopped.abort();
-}
+    this.#stopped.abort();
+  }
 
   /** Runs until `stop`, and returns the first failure or null. `signal` interrupts it. */
   async run(client: Client, signal: AbortSignal): Promise<Error | null> {

@@ -34,7 +34,8 @@ export function orNull<T>(look: () => T): T | null {
   }
 }
 
-export const procText = (pid: number, file: string) => orNull(() => readFileSync(`/proc/${pid}/${file}`, "utf8"));
+export const procText = (pid: number, file: string) =>
+  orNull(() => readFileSync(`/proc/${pid}/${file}`, "utf8"));
 const ps = (...args: string[]) =>
   orNull(() => execFileSync("ps", args, { encoding: "utf8", stdio: "pipe", maxBuffer: Infinity }).trim());
 /** Checks whether /proc exists and uses our pids. In a pid namespace, it may still be the host's. */

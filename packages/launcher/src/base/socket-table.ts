@@ -14,7 +14,9 @@ const portOf = (address: string): number => Number.parseInt(address.split(":")[1
 
 /** Lists the sockets of both families, since Java and gRPC reach an IPv4 address through an IPv6 socket. */
 export function socketTable(): SocketRow[] {
-  const lines = ["tcp", "tcp6"].flatMap((name) => orNull(() => readFileSync(`/proc/net/${name}`, "latin1").split("\n").slice(1, -1)) ?? []);
+  const lines = ["tcp", "tcp6"].flatMap(
+    (name) => orNull(() => readFileSync(`/proc/net/${name}`, "latin1").split("\n").slice(1, -1)) ?? [],
+  );
   return lines.map((line) => {
     const [, local = "", remote = "", state, , , , , , inode = "0"] = line.trim().split(/\s+/);
     return { localPort: portOf(local), remotePort: portOf(remote), isListening: state === "0A", inode };

@@ -1,6 +1,6 @@
 // The system reuses pids, so these helpers check whether a recorded pid still belongs to a node.
 import { execFileSync } from "node:child_process";
-import { readFileSync, realpathSync, statSync } from "node:fs";
+import { realpathSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 import { exists, orNull, procText, rowFromProc } from "../base/process-table.js";
 

@@ -62,7 +62,7 @@ const LITTLE_UPKEEP = {
 };
 
 export interface Plan {
-  readonly cluster: Required<Omit<SimulatedClusterOptions, "partsOf">>;
+  readonly cluster: Required<Omit<SimulatedClusterOptions, "parts" | "partsOf">>;
   /** Whether the nodes run with --auto. */
   readonly isAuto: boolean;
   /** Whether the nodes run with --backup-to. */
