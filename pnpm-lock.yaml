@@ -289,6 +289,9 @@ importers:
       '@raftkv/node':
         specifier: workspace:*
         version: link:../node
+      '@raftkv/server':
+        specifier: workspace:*
+        version: link:../server
       cli-progress:
         specifier: ^3.12.0
         version: 3.12.0
@@ -326,9 +329,6 @@ importers:
       '@raftkv/protocol':
         specifier: workspace:*
         version: link:../protocol
-      '@raftkv/server':
-        specifier: workspace:*
-        version: link:../server
       '@types/cli-progress':
         specifier: ^3.11.6
         version: 3.11.6

@@ -208,10 +208,10 @@ describe("packing @long", () => {
       write(shell.cwd, { "my tarballs/notes.txt": "", [`my tarballs/${TARBALL}`]: "of an earlier call" });
       await step(["npm", "run", "pack", "--", "my tarballs"], shell);
       await expectToRun(join("my tarballs", TARBALL), shell);
-      write(shell.cwd, { "old/raftkv-cli-0.1.0.tgz": "" });
+      write(shell.cwd, { "old/raftkv-client-0.1.0.tgz": "" });
       const refused = type("npm run pack -- old");
       expect(await refused.ended).to.equal(1);
-      expect(refused.err).to.contain("raftkv-cli-0.1.0.tgz is of another version");
+      expect(refused.err).to.contain("raftkv-client-0.1.0.tgz is of another version");
     }));
 
   it("by a plain `npm pack` gives a tarball that runs, and leaves the build as it was", () =>

@@ -13,11 +13,6 @@ const { name, version, type, bin, files, scripts, packageManager } = manifestOf(
 /** The fake logs each install to `installs`. While a file `hold` exists, it hangs in a child that ignores Ctrl-C. */
 const PNPM = `#!/bin/sh
 [ "$1" = --version ] && exec echo ${packageManager.split("@")[1]}
-if [ "$1" != install ]; then
-  for to; do :; done
-  for part in a cli; do tar -czf "$to/raftkv-$part-${version}.tgz" README.md LICENSE -C "packages/$part" dist/index.js; done
-  exit
-fi
 echo $$ >> installs
 [ -d node_modules/library ] && exit
 mkdir -p node_modules/library/lib packages/cli/node_modules/@raftkv

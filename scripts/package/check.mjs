@@ -14,7 +14,7 @@ import {
   step,
 } from "./steps.mjs";
 import { runUserProgram, tryCommand, tryProject } from "./trial.mjs";
-import { tryReleasedPrograms, tryTypes } from "./typed.mjs";
+import { tryClientTypes, tryReleasedPrograms, tryTypes } from "./typed.mjs";
 
 async function fromGit(shell, { url }) {
   await installStep(["npm", "install", url], shell);
@@ -74,20 +74,26 @@ const WAYS = {
       await tryReleasedPrograms(shell);
     },
   },
+  client: {
+    title: "the client's tarball by npm, which brings no native code; its types",
+    async check(shell, { tarballs }) {
+      await installStep(["npm", "install", tarballs[1]], shell);
+      await step(["sh", "-c", "! find node_modules -name '*.node' | grep ."], shell);
+      await tryClientTypes(shell);
+    },
+  },
   "side-by-side": {
-    title: "all tarballs by npm; raftkv and @raftkv/client in one program",
+    title: "both tarballs by npm; raftkv and @raftkv/client in one program",
     async check(shell, { tarballs }) {
       await installStep(["npm", "install", ...tarballs], shell);
       await runUserProgram(shell, "side-by-side.mjs");
     },
   },
   global: {
-    title: "all tarballs by npm install --global: raftkv added to @raftkv/*, then all once more",
+    title: "the tarball by npm install --global, and then once more",
     async check(shell, { tarballs }) {
-      // Two of the tarballs provide the command, and `npm install --global DIR/*.tgz` is how a machine is upgraded.
-      await globally(shell, tarballs.slice(1));
-      await globally(shell, tarballs);
-      await tryCommand(shell, await globally(shell, tarballs));
+      await globally(shell, [tarballs[0]]);
+      await tryCommand(shell, await globally(shell, [tarballs[0]]));
     },
   },
   "git-10": { title: "the git URL by npm 10", tool: "npm@10", check: fromGit },

@@ -1,19 +1,21 @@
-// `npm run pack -- DIR` writes the tarball of `raftkv`, and one for each package that it consists of.
+// `npm run pack -- DIR` writes the tarball of `raftkv`, and that of the client alone.
 import { cpSync, existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
-import { basename, join, relative, resolve } from "node:path";
+import { join, relative, resolve } from "node:path";
 import { BUNDLE, PAGE, PAGE_SOURCES } from "../build.mjs";
 import { withLock } from "../checkout/lock.mjs";
 import { makeReady } from "../checkout/ready.mjs";
-import { findPnpm, manifestOf } from "../install.mjs";
+import { manifestOf } from "../install.mjs";
 import { withProgress } from "../progress.mjs";
 import { MANUAL, removeDeadLinks } from "./pages.mjs";
-import { codeFiles, makeImportsRelative, packagesIn, partsIn } from "./parts.mjs";
+import { codeFiles, makeImportsRelative, partsIn } from "./parts.mjs";
 import { Failure, inTemporaryFolder, interruptible, step, userEnvironment } from "./steps.mjs";
 
 /** These fields are needed only in the checkout and for installs from git. */
 const NOT_PACKED = ["scripts", "devDependencies", "bundleDependencies", "overrides", "packageManager"];
 
-/** `@raftkv/cli` -> `raftkv-cli-1.2.3.tgz`, as npm and pnpm name it. */
+const CLIENT = "@raftkv/client";
+
+/** `@raftkv/client` -> `raftkv-client-1.2.3.tgz`, as npm and pnpm name it. */
 export function tarballName({ name, version }) {
   return `${name.replace("@", "").replace("/", "-")}-${version}.tgz`;
 }
@@ -27,7 +29,9 @@ export function tarballProblems(manifest, files) {
   const wanted = ["README.md", "LICENSE", ...entries, ...Object.values(manifest.bin ?? {})];
   const missing = wanted.map((path) => join(path)).filter((path) => !files.includes(path));
   const unwanted = files.filter((file) =>
-    /\.map$|\.tsbuildinfo$|^(?:packages\/[^/]+\/)?(?:src|test|dist-test|node_modules)\/|\.test\./.test(file),
+    /\.map$|\.tsbuildinfo$|^(?:packages\/[^/]+\/)?(?:src|test|dist-test|node_modules(?!\/msgpackr))\/|\.test\./.test(
+      file,
+    ),
   );
   return [
     ...missing.map((path) => `${name} has no ${path}`),
@@ -35,16 +39,50 @@ export function tarballProblems(manifest, files) {
   ];
 }
 
+const filesOf = (parts) => parts.flatMap((part) => [join(part.folder, "package.json"), ...codeFiles(part)]);
+
+function writeManifest(folder, manifest) {
+  writeFileSync(join(folder, "package.json"), `${JSON.stringify(manifest, null, 2)}\n`);
+}
+
 /** Lays out the package `raftkv` in the folder `to`, from the compiled checkout in `root`. */
 export function layOut(root, to) {
-  const files = partsIn(root).flatMap((part) => [join(part.folder, "package.json"), ...codeFiles(part)]);
   const page = existsSync(join(root, PAGE_SOURCES)) ? [PAGE] : [];
-  for (const file of [...files, ...[BUNDLE, ...page, ...MANUAL, "LICENSE"].map((path) => join(root, path))])
+  const others = [BUNDLE, ...page, ...MANUAL, "LICENSE"].map((path) => join(root, path));
+  for (const file of [...filesOf(partsIn(root)), ...others])
     cpSync(file, join(to, relative(root, file)), { recursive: true });
   const fields = Object.entries(manifestOf(root)).filter(([field]) => !NOT_PACKED.includes(field));
-  writeFileSync(join(to, "package.json"), `${JSON.stringify(Object.fromEntries(fields), null, 2)}\n`);
+  writeManifest(to, Object.fromEntries(fields));
   makeImportsRelative(to);
   removeDeadLinks(to);
+}
+
+/** Lays out the client in the same way. It brings msgpackr along, for which npm would install unused native code. */
+export function layOutClient(root, to) {
+  const parts = partsIn(root, CLIENT);
+  for (const file of [...filesOf(parts), join(root, "LICENSE")]) cpSync(file, join(to, relative(root, file)));
+  cpSync(join(root, "packages/client/README.md"), join(to, "README.md"));
+  const msgpackr = join("node_modules", "msgpackr");
+  for (const file of ["LICENSE", "index.d.ts", "index.d.cts", "dist/index-no-eval.cjs"])
+    cpSync(join(root, msgpackr, file), join(to, msgpackr, file));
+  writeManifest(join(to, msgpackr), { ...manifestOf(join(root, msgpackr)), optionalDependencies: {} });
+  const { name, version, description, license, type, engines } = manifestOf(join(root, "packages/client"));
+  const { main, types, exports } = manifestOf(root);
+  const libraries = parts.flatMap(({ manifest }) => Object.entries(manifest.dependencies ?? {}));
+  writeManifest(to, {
+    name,
+    version,
+    description,
+    license,
+    type,
+    engines,
+    main,
+    types,
+    exports: { ".": exports["."], "./adapters": exports["./adapters"], "./package.json": "./package.json" },
+    dependencies: Object.fromEntries(libraries.filter(([, range]) => !range.startsWith("workspace:"))),
+    bundleDependencies: ["msgpackr"],
+  });
+  makeImportsRelative(to, writeFileSync, partsIn(to, CLIENT));
 }
 
 async function lookInto(manifest, folder) {
@@ -58,32 +96,24 @@ async function lookInto(manifest, folder) {
   return tarball;
 }
 
-async function packRaftkv(to) {
-  await inTemporaryFolder(async (cwd) => {
-    layOut(".", cwd);
+function packWith(lay, to) {
+  return inTemporaryFolder(async (cwd) => {
+    lay(".", cwd);
     await step(["npm", "pack", "--silent", "--pack-destination", to], { cwd, env: userEnvironment() });
+    return lookInto(manifestOf(cwd), to);
   });
-  return lookInto(manifestOf("."), to);
 }
 
-/** Resolves with the paths of all tarballs. The tarball of `raftkv` is first. */
-async function packAll(to) {
-  const pnpm = await findPnpm();
-  if (pnpm.code !== 0) throw new Failure("error: the parts cannot be packed without pnpm");
-  const published = packagesIn(".").filter(({ manifest }) => manifest.private !== true);
-  const filters = published.flatMap(({ folder }) => ["--filter", `./packages/${basename(folder)}`]);
-  await step([...pnpm.command, "--recursive", ...filters, "pack", "--pack-destination", to]);
-  const tarballs = [await packRaftkv(to)];
-  for (const { manifest } of published) tarballs.push(await lookInto(manifest, to));
-  return tarballs;
+/** Resolves with the paths of the tarballs. That of `raftkv` is first. The tests' tiny checkout has no client. */
+function packAll(to) {
+  const layouts = partsIn(".", CLIENT).length > 0 ? [layOut, layOutClient] : [layOut];
+  return Promise.all(layouts.map((lay) => packWith(lay, to)));
 }
 
-/** Machines are upgraded with `DIR/*.tgz`, so a folder must not hold two versions. */
+/** The Dockerfile installs `DIR/raftkv-*.tgz`, so a folder must not hold two versions. */
 function refuseOtherVersions(folder) {
   const ending = `-${manifestOf(".").version}.tgz`;
-  const other = readdirSync(folder).find(
-    (name) => /^raft(?:kv|-ts)-.*\.tgz$/.test(name) && !name.endsWith(ending),
-  );
+  const other = readdirSync(folder).find((name) => /^raftkv-.*\.tgz$/.test(name) && !name.endsWith(ending));
   if (other !== undefined)
     throw new Failure(
       `error: ${join(folder, other)} is of another version: remove it, or name another folder`,

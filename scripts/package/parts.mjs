@@ -18,10 +18,10 @@ export function packagesIn(root) {
     .map((folder) => ({ folder, manifest: manifestOf(folder) }));
 }
 
-/** The packages that `raftkv` is made of: the command, and all that it depends on. */
-export function partsIn(root) {
+/** The package `top`, and all of ours that it depends on. By default, these are the parts of `raftkv`. */
+export function partsIn(root, top = "@raftkv/cli") {
   const all = packagesIn(root);
-  const names = new Set(["@raftkv/cli"]);
+  const names = new Set([top]);
   for (const name of names) {
     const { dependencies = {} } = all.find(({ manifest }) => manifest.name === name)?.manifest ?? {};
     for (const dependency of Object.keys(dependencies)) names.add(dependency);
@@ -66,8 +66,7 @@ export function withRelativeImports(text, file, parts) {
 }
 
 /** Rewrites the compiled files under `root` in place, using `write`. A second call changes nothing. */
-export function makeImportsRelative(root, write = writeFileSync) {
-  const parts = partsIn(root);
+export function makeImportsRelative(root, write = writeFileSync, parts = partsIn(root)) {
   for (const file of parts.flatMap(codeFiles)) {
     const text = readFileSync(file, "utf8");
     const changed = withRelativeImports(text, file, parts);

@@ -1,5 +1,5 @@
 // Compiles TypeScript projects: the current examples, and those of the last release, against `raftkv`.
-import { cpSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { TSC } from "../build.mjs";
 import { manifestOf } from "../install.mjs";
@@ -33,8 +33,8 @@ for (const entry of [${names.map((_, at) => `entry${at}`).join(", ")}]) {
 export const wrong = (client: Client): unknown => client.put(5, "v");
 `;
 
-/** Compiles the project's `src` with Node.js's and with a bundler's module resolution, and runs the examples' test. */
-async function compileAndTest(shell, names, client) {
+/** Compiles the project's `src` with Node.js's and with a bundler's module resolution, and loads each entry point. */
+async function compileAndLoad(shell, names, client) {
   const types = `@types/node@${manifestOf(".").devDependencies["@types/node"]}`;
   await installStep(["npm", "install", "--save-dev", types], shell);
   writeFileSync(join(shell.cwd, "src", "every-import.ts"), importsOfAll(names, client));
@@ -48,19 +48,19 @@ async function compileAndTest(shell, names, client) {
   }
   await step(["node", "dist/every-import.js"], shell);
   await step(["node", "--eval", names.map((name) => `require("${name}");`).join("")], shell);
-  await step(["node", "--test", "dist/counter.test.js"], { ...shell, expected: /pass [1-9]/ });
 }
 
 /** The project must have `raftkv` installed. */
-export function tryTypes(shell, examples = "examples") {
+export async function tryTypes(shell, examples = "examples") {
   // The order service needs Express and other libraries, which the project does not have.
   const filter = (path) => !/(order-service|tracing)\.ts$/.test(path);
   cpSync(join(examples, "src"), join(shell.cwd, "src"), { recursive: true, filter });
-  return compileAndTest(
+  await compileAndLoad(
     shell,
     ["raftkv", "raftkv/adapters", "raftkv/embed", "raftkv/http", "raftkv/node", "raftkv/testing"],
     "raftkv",
   );
+  await step(["node", "--test", "dist/counter.test.js"], { ...shell, expected: /pass [1-9]/ });
 }
 
 /** Does the same with the examples of 0.12.0, from git's history. */
@@ -69,4 +69,10 @@ export async function tryReleasedPrograms(shell) {
   await step(["git", "archive", `--output=${archive}`, RELEASED_COMMIT, "examples/src"]);
   await step(["tar", "-xf", archive], shell);
   await tryTypes(shell, join(shell.cwd, "examples"));
+}
+
+/** The project must have `@raftkv/client` installed. */
+export function tryClientTypes(shell) {
+  mkdirSync(join(shell.cwd, "src"));
+  return compileAndLoad(shell, ["@raftkv/client", "@raftkv/client/adapters"], "@raftkv/client");
 }
