@@ -114,7 +114,7 @@ function isElement(value: unknown): boolean {
   return typeof value === "string" || isNumber(value);
 }
 
-export function isPosition(value: unknown): boolean {
+function isPosition(value: unknown): boolean {
   return Number.isSafeInteger(value) && (value as number) >= 0;
 }
 

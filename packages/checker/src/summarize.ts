@@ -94,7 +94,7 @@ function yesOrNo(answer: boolean | null, yes: string, no: string): string | null
   return answer ? yes : no;
 }
 
-export function summarizeStep([kind, key, element]: Step): string {
+function summarizeStep([kind, key, element]: Step): string {
   if (kind === "append") return `append ${JSON.stringify(element)} to ${key}`;
   return `read ${key} ${element === null ? "-> ?" : `-> [${element.join(" ")}]`}`;
 }

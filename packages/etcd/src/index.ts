@@ -1,6 +1,6 @@
 export * from "./wire/index.js";
 export { duplexRoute, route } from "./calls/call.js";
-export type { Call, Connection, RequestListener, Route } from "./calls/call.js";
+export type { Call } from "./calls/call.js";
 export { STATUS, StatusError } from "./wire/status.js";
 export type { Status } from "./wire/status.js";
 export { EtcdServer } from "./grpc/server.js";

@@ -6,13 +6,11 @@ export {
   encodeCatalog,
   readCatalog,
 } from "./state/catalog.js";
-export type { Catalog, Route } from "./state/catalog.js";
+export type { Catalog } from "./state/catalog.js";
 export { NO_SESSION } from "./command/command.js";
-export type { ChosenLease, Command, Envelope } from "./command/command.js";
+export type { Command, Envelope } from "./command/command.js";
 export type {
   Compare,
-  CompareNumberTarget,
-  CompareRelation,
   KeyRange,
   Permission,
   RouteChange,
@@ -32,7 +30,6 @@ export {
   NewerFormatError,
   SmallStateFormatError,
 } from "./errors.js";
-export type { LeaseStatus } from "./state/leases.js";
 export type { Alarm } from "./state/alarms.js";
 export { backupNoteIn } from "./state/backup-note.js";
 export type { DueKey, ExpiringKeys } from "./state/expiring-keys.js";
@@ -47,24 +44,22 @@ export {
   CALENDAR_FORMAT,
   LOG_FORMAT,
   LOG_FORMAT_BASE,
-  QUOTAS_FORMAT,
   STAMPS_FORMAT,
   STREAMS_FORMAT,
   demandKnownFormat,
 } from "./command/log-format.js";
 export { COMMAND_KINDS, formatOf } from "./command/command-kinds.js";
-export type { CommandResult, OpResult, RefusalCode, Refused, TxnOutcome } from "./command/result.js";
+export type { CommandResult, OpResult, Refused, TxnOutcome } from "./command/result.js";
 export { DEFAULT_SETTINGS, DEFAULT_STREAMS_MAX } from "./state/settings.js";
 export type { Settings } from "./state/settings.js";
 export { StateMachine } from "./state-machine.js";
-export type { CommittedEntry, HashPoint, StateMachineOptions } from "./state-machine.js";
+export type { CommittedEntry, HashPoint } from "./state-machine.js";
 export { DEFAULT_COMMAND_LIMITS, validateCommand } from "./command/validate-command.js";
 export type { CommandLimits } from "./command/validate-command.js";
 export { ByteReader } from "./bytes/byte-reader.js";
 export { ByteWriter } from "./bytes/byte-writer.js";
 export { readResult, writeResult } from "./command/result-codec.js";
 export { needsUser } from "./auth/authorize-entry.js";
-export { NOT_ROOT, NO_LOGIN } from "./auth/rights.js";
 export type { Rights } from "./auth/rights.js";
 export { MEMBER_USER, ROOT, Users } from "./auth/users.js";
 export type { User, UsersView } from "./auth/users.js";
@@ -75,4 +70,3 @@ export type { ClientRef } from "./past/authors.js";
 export type { Viewer } from "./past/stamps.js";
 export { Holdings, clientHolder, ownerOfHolder, userHolder } from "./sharing/holdings.js";
 export type { Holder, HoldingsView } from "./sharing/holdings.js";
-export type { Held, HeldKind, SharingView } from "./sharing/sharing.js";

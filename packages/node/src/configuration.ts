@@ -2,11 +2,11 @@
 export { exitCodeOf } from "./base/errors.js";
 export type { Knob } from "./settings/knobs/knob.js";
 export { KNOBS } from "./settings/knobs/knobs.js";
-export type { KnobName, KnobValues } from "./settings/knobs/knobs.js";
+export type { KnobName } from "./settings/knobs/knobs.js";
 export { MEMBERS_ALLOWED, parseMembers, parseNodeOptions } from "./settings/options.js";
 export type { StartOptions } from "./settings/given-options.js";
 export type { InitialMember, NodeOptions } from "./settings/node-options.js";
 export { SETTINGS } from "./settings/setting-table.js";
-export type { Setting, SettingName } from "./settings/setting-table.js";
+export type { Setting } from "./settings/setting-table.js";
 export { ConfigurationError, environmentNameOf, flagOf, keyOf } from "./settings/settings.js";
 export type { RawNodeOptions } from "./settings/sources.js";

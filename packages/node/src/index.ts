@@ -5,26 +5,16 @@ export type { SnapshotFileError, SnapshotInspection } from "@raftkv/store";
 export { requireEmptyDataDir, restoreSnapshot } from "./offline/restore.js";
 export type { RestoreOptions, Restored } from "./offline/restore.js";
 export * from "./configuration.js";
-export { DataDirectoryError, EXIT, ListenError } from "./base/errors.js";
-export {
-  HOST_PORT_ALLOWED,
-  formatHostPort,
-  isLoopback,
-  isWildcard,
-  parseHostPort,
-} from "./settings/host-port.js";
+export { EXIT, ListenError } from "./base/errors.js";
+export { formatHostPort, isLoopback, isWildcard, parseHostPort } from "./settings/host-port.js";
 export type { HostPort } from "./settings/host-port.js";
 export { checkStart } from "./offline/check-start.js";
 export type { StartReport } from "./offline/check-start.js";
-export { LOG_LEVELS } from "./settings/log-levels.js";
-export type { LogLevel } from "./settings/log-levels.js";
 export type * from "./service/service.js";
-export type { PendingCall } from "./service/time-left.js";
 export { runNode } from "./run-node.js";
 export type { NodeParts, RunningNode } from "./running-node.js";
 export type { NodeStatus, StatusMember } from "./service/status.js";
-export type { BackupFinding, BackupPromise } from "./backup/promise/findings.js";
-export type { BackupStatus } from "./backup/ship/backup.js";
+export type { BackupPromise } from "./backup/promise/findings.js";
 export type { HistoryStatus } from "./group/upkeep/history-monitor.js";
 export { freePorts } from "./testing/free-ports.js";
 export { startNode } from "./testing/start-node.js";
@@ -36,11 +26,10 @@ export type { Login } from "./auth/login.js";
 export { NEEDS } from "./auth/needs.js";
 export type { Need, AccessLevel } from "./auth/needs.js";
 export { prepareRootReset } from "./service/root-reset.js";
-export type { Authenticator } from "./auth/authenticator.js";
 export { UNKNOWN_HOST, hostOf, isOwnHost } from "./net/own-host.js";
 export { refusalOf } from "./service/refusals.js";
 export { openFilesMax, withinFiles } from "./settings/file-limit.js";
-export { addressLimits, commandLimits } from "./settings/limits.js";
+export { addressLimits } from "./settings/limits.js";
 export { answerMemoryBytes } from "./settings/memory-limit.js";
 export { JsonError, JsonReader } from "./net/json-reader.js";
 export { withFullestUse } from "./service/holders/report.js";
@@ -68,3 +57,4 @@ export { positionText, withSurvey } from "./recovery/survey.js";
 export type { Survey } from "./recovery/survey.js";
 export { withNodeState } from "./recovery/read-node.js";
 export { withDrill } from "./data-dir/drill.js";
+export type { BackupStatus } from "./backup/ship/backup.js";

@@ -7,22 +7,14 @@ export {
   ERRORS,
   MARKED_CODES,
   errorCodeOfWire,
-  factOfErrorCode,
   wireOfErrorCode,
   type ErrorCode,
-  type ErrorFact,
   type WireErrorCode,
 } from "./error-codes.js";
-export {
-  ProtocolError,
-  RaftKvError,
-  type EndpointReport,
-  type ErrorFacts,
-  type LeaderHint,
-} from "./errors.js";
+export { ProtocolError, RaftKvError, type EndpointReport, type LeaderHint } from "./errors.js";
 export { HEAD_BYTES_MAX, withHead, type PackedFrame } from "./wire/frame-writer.js";
 export { ownBytes } from "./wire/own-bytes.js";
-export { LinkProgress, type ByteCounts } from "./link-progress.js";
+export { LinkProgress } from "./link-progress.js";
 export {
   DEADLINE_MS_MAX,
   DEFAULT_APPEND_LIMITS,
@@ -34,7 +26,6 @@ export {
   TXN_DEPTH_MAX,
   appendLimitsOf,
   checkLimits,
-  type AppendLimits,
   type Limits,
 } from "./limits.js";
 export {
@@ -54,7 +45,6 @@ export {
   encodeHello,
   type Hello,
   type NodeIdentity,
-  type Refusal as HelloRefusal,
   type Welcome,
 } from "./hello.js";
 export {
@@ -69,7 +59,6 @@ export {
 } from "./cluster/leader-leases.js";
 export { MEMBERS_MAX, isMemberName } from "./member-name.js";
 export {
-  MEMBER_ROLES,
   leaderTransferReply,
   leaderTransferRequest,
   memberChangeReply,
@@ -81,7 +70,7 @@ export {
   type MemberRole,
   type MembersChange,
 } from "./cluster/members.js";
-export type { FrameKeyValues, KeyValue, KeyValueColumns } from "./reply/key-value-columns.js";
+export type { FrameKeyValues, KeyValue } from "./reply/key-value-columns.js";
 export { COLUMNS } from "./reply/key-value-columns.js";
 export { Namespace } from "./namespace.js";
 export { Op, REPLY_ERROR } from "./op.js";

@@ -1,14 +1,13 @@
 export type { PlacedPut } from "./memory/change-memory.js";
-export type { ChangeList, ChangesLimit } from "./read/change-list.js";
+export type { ChangeList } from "./read/change-list.js";
 export { levelTableBlocks, verifyStoreFiles } from "./leveldb/level-files.js";
-export type { LevelBlock } from "./leveldb/level-files.js";
 export {
   CheckpointFormatError,
   STAMPED_FORMAT as STORE_FORMAT,
   peekCheckpoint,
 } from "./checkpoint/checkpoint-file.js";
 export type { Checkpoint } from "./checkpoint/checkpoint-file.js";
-export type { SmallState, SmallStateSlices } from "./checkpoint/small-state.js";
+export type { SmallStateSlices } from "./checkpoint/small-state.js";
 export { EVERY_KEY, hashSmallState, hashWhole } from "./read/contents-hash.js";
 export type { HashedPart, KeysPart } from "./read/contents-hash.js";
 export type { WhenDurable } from "./checkpoint/checkpointer.js";
@@ -29,19 +28,17 @@ export { fileSystemSpace } from "./disk/file-system-space.js";
 export type { FileSystemSpace } from "./disk/file-system-space.js";
 export type { KeyRange } from "@raftkv/base";
 export type { Change, KeyValue } from "./record/key-value.js";
-export type { Order } from "./memory/memtable-scan.js";
 export { isUnreadable, levelFailure } from "./disk/level-failure.js";
-export type { LeaseKeys, LoadedKey, LoadedRange } from "./read/loaded-range.js";
-export type { LeaseMark, LeaseMarks, LeaseSpan } from "./read/lease-marks.js";
+export type { LeaseSpan } from "./read/lease-marks.js";
 export type { MutationBatch } from "./mutation-batch.js";
 export type { StoreOptions } from "./options.js";
 export type { RangeList, RangeQuery, RangeResult } from "./read/range.js";
-export type { Applied, ContentsHash, HeldHistory, HeldRevision, StateHash } from "./readable-store.js";
+export type { Applied, HeldHistory, HeldRevision, StateHash } from "./readable-store.js";
 export type { StoreSizes } from "./disk/sizes.js";
 export { EtcdTrailer } from "./snapshot/etcd-trailer.js";
-export { SnapshotDamagedError, SnapshotFormatError } from "./snapshot/snapshot-chunk.js";
+export { SnapshotDamagedError } from "./snapshot/snapshot-chunk.js";
 export { SnapshotFileError, SnapshotFileParser, encodeAbout } from "./snapshot/snapshot-file.js";
-export type { PlacedChunk, SnapshotAbout } from "./snapshot/snapshot-file.js";
+export type { SnapshotAbout } from "./snapshot/snapshot-file.js";
 export { inspectSnapshot } from "./snapshot/snapshot-inspect.js";
 export type { SnapshotInspection } from "./snapshot/snapshot-inspect.js";
 export { discardSnapshot, installSnapshot, settleSnapshot } from "./snapshot/snapshot-install.js";
@@ -52,7 +49,6 @@ export type { SnapshotWriter } from "./snapshot/snapshot-writer.js";
 export { collectState } from "./checkpoint/small-state.js";
 export { Store } from "./store.js";
 export type { AttachedGroup } from "./attached-group.js";
-export type { Mutation, PrefixDeletion } from "./mutations.js";
 export type { Past } from "./read/past.js";
 export type { Stamp } from "./record/stamp.js";
 export type { Version } from "./record/version.js";

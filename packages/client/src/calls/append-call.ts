@@ -28,7 +28,7 @@ export function appendCall(target: AppendTarget, parts: readonly [Part, ...Part[
   return parts.length === 1 ? new AppendCall(target, parts[0]) : new PartsCall(target, parts);
 }
 
-export function appendOp({ name, fence, matchSeq }: AppendTarget, { bytes, timestampMs }: Part): TxnAppend {
+function appendOp({ name, fence, matchSeq }: AppendTarget, { bytes, timestampMs }: Part): TxnAppend {
   return { kind: "append", name, records: bytes, matchSeq, fence, timestampMs };
 }
 

@@ -184,7 +184,7 @@ describe("the handshake", () => {
       answer: (hello) => answerHello({ ...hello, versionMin: 0, versionMax: 0 }, identity).bytes,
     });
     const error = await failure(connect({ endpoints: [node.address] }), "UNSUPPORTED_VERSION");
-    expect(error.message).to.match(new RegExp(`versions 0 to 0.*speaks 1 to ${PROTOCOL_VERSION_MAX}`));
+    expect(error.message).to.match(new RegExp(`versions 0 to 0.*speaks 7 to ${PROTOCOL_VERSION_MAX}`));
   });
 
   it("a node whose frames are larger than maxFrameBytes is not used", async () => {

@@ -17,7 +17,7 @@ import type { DeleteCommand } from "./command.js";
 import { readAppend, writeAppend } from "./stream-codec.js";
 
 /** The tag byte that precedes an encoded range. */
-export const ONE_KEY = 0;
+const ONE_KEY = 0;
 const BOUNDED = 1;
 const UNBOUNDED = 2;
 

@@ -4,7 +4,7 @@ import type { ByteWriter } from "../bytes/byte-writer.js";
 import { NewerFormatError, SmallStateFormatError } from "../errors.js";
 
 /** The format version of the named pieces that store `MachineState` (F3). See docs/internals/command-format.md. */
-export const SMALL_STATE_FORMAT = 2;
+const SMALL_STATE_FORMAT = 2;
 
 export function pieceHead(): Uint8Array {
   return Uint8Array.of(SMALL_STATE_FORMAT);

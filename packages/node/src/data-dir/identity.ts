@@ -139,7 +139,7 @@ function saveUnlessFull(dataDir: string, record: NodeRecord): void {
   }
 }
 
-export function newServerId(): string {
+function newServerId(): string {
   return randomBytes(8).toString("hex");
 }
 

@@ -84,5 +84,3 @@ export const SETTINGS = {
     fallback: "auto",
   }),
 } as const satisfies Readonly<Record<string, Setting>>;
-
-export type SettingName = keyof typeof SETTINGS;

@@ -14,7 +14,7 @@ import { RequestFault, wantCount } from "../request/request-fault.js";
  * - `learner`: receives the log but does not vote.
  * - `unstarted`: has been added but has never connected, so it is not in the Raft group yet.
  */
-export const MEMBER_ROLES = ["voter", "learner", "unstarted"] as const;
+const MEMBER_ROLES = ["voter", "learner", "unstarted"] as const;
 export type MemberRole = (typeof MEMBER_ROLES)[number];
 
 /** A member of the cluster, as seen by one node. */

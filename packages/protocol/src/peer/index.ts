@@ -5,7 +5,6 @@ export {
   decodeForwardCalls,
   encodeForwardAnswers,
   encodeForwardCalls,
-  type ForwardAnswers,
   type ForwardCalls,
 } from "./forward.js";
 export {
@@ -39,14 +38,7 @@ export {
   type PeerMessage,
   type WirePeerMessage,
 } from "./messages.js";
-export {
-  RELAYED_HEADER,
-  RELAY_PATH,
-  decodeRelayed,
-  encodeRelayed,
-  type ClientOrigin,
-  type Relayed,
-} from "./relay.js";
+export { RELAYED_HEADER, RELAY_PATH, decodeRelayed, encodeRelayed, type ClientOrigin } from "./relay.js";
 export { encodeStateHash, type StateHashMessage } from "./state-hash.js";
 export { encodeClockMessage, type ClockMessage } from "./clock.js";
 export { encodeVitalsMessage, type VitalsMessage } from "./vitals.js";

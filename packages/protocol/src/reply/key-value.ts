@@ -11,7 +11,7 @@ export function keyValueToWire(kv: KeyValue): WireKeyValue {
 }
 
 /** @throws {ProtocolError} if the value is malformed. */
-export function keyValueFromWire(value: unknown): KeyValue {
+function keyValueFromWire(value: unknown): KeyValue {
   const fields = tuple(value, ENTRY_FIELDS, "a key with its value");
   return {
     key: bytes(fields[0], "a key"),

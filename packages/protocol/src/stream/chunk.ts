@@ -72,7 +72,7 @@ export function encodeRecords(records: readonly StreamRecordBytes[]): Buffer {
 }
 
 /** @throws {ProtocolError} if the value is not a chunk. */
-export function chunkHead(value: Uint8Array): ChunkHead {
+function chunkHead(value: Uint8Array): ChunkHead {
   if (value.length < CHUNK_HEAD_BYTES || value[0] !== CHUNK_FORMAT)
     throw new ProtocolError(`a value of ${value.length} bytes is no chunk of format ${CHUNK_FORMAT}`);
   return { count: littleEndian(value, 1, 4), timestampMs: littleEndian(value, 5, 6) };

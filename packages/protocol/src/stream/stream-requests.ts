@@ -121,7 +121,7 @@ export function wantStreamName(value: unknown): Buffer {
 }
 
 /** @throws {RequestFault} */
-export function wantShort(value: unknown, name: string, limit: number): Buffer {
+function wantShort(value: unknown, name: string, limit: number): Buffer {
   if (!Buffer.isBuffer(value)) throw new RequestFault(`${name} is ${describe(value)}: bytes are expected`);
   if (value.length <= limit) return value;
   throw new RequestFault(`${name} has ${value.length} bytes, the cluster takes ${limit}`, { limit });

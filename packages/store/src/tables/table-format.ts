@@ -4,7 +4,7 @@ import { BloomFilter } from "./bloom-filter.js";
 import { EntryOffsets } from "./entries.js";
 
 /** A table has blocks of entries, an index, a Bloom filter and a footer (see docs/internals/storage-format.md). */
-export const TABLE_FORMAT = 1;
+const TABLE_FORMAT = 1;
 /** A block ends once it reaches this size. */
 export const BLOCK_BYTES = 4_096;
 export const CRC_BYTES = 4;
