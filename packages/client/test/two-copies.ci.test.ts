@@ -15,7 +15,7 @@ async function loadCopy(directory: string): Promise<typeof ours> {
     dirname(createRequire(import.meta.url).resolve(`${name}/package.json`));
   const modules = join(directory, "node_modules");
   const filter = (path: string): boolean => !/\.(?:map|ts|tsbuildinfo)$/.test(path);
-  for (const name of ["@raftkv/client", "@raftkv/protocol"]) {
+  for (const name of ["@raftkv/base", "@raftkv/client", "@raftkv/protocol"]) {
     for (const part of ["package.json", "dist"]) {
       cpSync(join(folderOf(name), part), join(modules, name, part), { recursive: true, filter });
     }

@@ -9,7 +9,7 @@ import type { MemberAddress } from "./cluster/members.js";
 import { pack } from "./wire/frame-writer.js";
 import type { PackedFrame } from "./wire/frame-writer.js";
 import { unpackArray } from "./wire/frame-reader.js";
-import { count, describe, isCount, text } from "./wire/values.js";
+import { count, describe, text } from "./wire/values.js";
 
 /** Path of the WebSocket upgrade on a node's client address. */
 export const CLIENT_PATH = "/v1/client";
@@ -137,7 +137,7 @@ export function answerHello(
   const answer: Welcome = { accepted: true, version, ...node, ...(tookTicket ? { tookTicket } : {}) };
   const limits = LIMITS_IN_ORDER.map((name) => node.limits[name]);
   const { append } = node.limits;
-  if (append !== undefined) limits.push(append.records, append.bytes, append.headers);
+  limits.push(append.records, append.bytes, append.headers);
   const leader = leaderToWire(node.leader);
   const members = addressesToWire(node.members);
   const fields = [MAGIC, true, version, node.clusterId, node.nodeName, leader, limits, members];
@@ -200,19 +200,18 @@ function limitsFromWire(value: unknown): Limits {
   }
   const fields = value as readonly unknown[];
   const read = LIMITS_IN_ORDER.map((name, at) => [name, count(fields[at], name)]);
-  const append = appendLimitsFromWire(fields.slice(LIMITS_IN_ORDER.length));
-  const limits = { ...(Object.fromEntries(read) as unknown as Limits), ...append };
+  const [records, bytes, headers] = fields.slice(LIMITS_IN_ORDER.length);
+  const append = {
+    records: count(records, "an append's records"),
+    bytes: count(bytes, "an append's bytes"),
+    headers: count(headers, "a record's headers"),
+  };
+  const limits = { ...(Object.fromEntries(read) as unknown as Limits), append };
   try {
     return checkLimits(limits);
   } catch (error) {
     throw new ProtocolError(`the node's limits make no sense: ${(error as Error).message}`, error);
   }
-}
-
-function appendLimitsFromWire([records, bytes, headers]: readonly unknown[]): Pick<Limits, "append"> {
-  return isCount(records) && isCount(bytes) && isCount(headers)
-    ? { append: { records, bytes, headers } }
-    : {};
 }
 
 export function afterMagic(bytes: Buffer, lengthMin: number, magic = MAGIC): readonly unknown[] {

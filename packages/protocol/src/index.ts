@@ -17,14 +17,12 @@ export { ownBytes } from "./wire/own-bytes.js";
 export { LinkProgress } from "./link-progress.js";
 export {
   DEADLINE_MS_MAX,
-  DEFAULT_APPEND_LIMITS,
   DEFAULT_LIMITS,
   FENCE_BYTES_MAX,
   REQUEST_OVERHEAD_BYTES,
   STREAM_NAME_BYTES_MAX,
   TTL_MS_MAX,
   TXN_DEPTH_MAX,
-  appendLimitsOf,
   checkLimits,
   type Limits,
 } from "./limits.js";

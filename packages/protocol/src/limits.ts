@@ -16,8 +16,7 @@ export interface Limits {
   readonly watchesPerConnection: number;
   /** The number of keys in one range reply. Clients fetch the rest in further pages. */
   readonly rangeEntries: number;
-  /** Absent if the node is too old to report these limits. `appendLimitsOf` then returns the defaults. */
-  readonly append?: AppendLimits;
+  readonly append: AppendLimits;
 }
 
 /** The limits of one append to a stream. */
@@ -27,12 +26,6 @@ export interface AppendLimits {
   readonly bytes: number;
   /** The number of headers per record. */
   readonly headers: number;
-}
-
-export const DEFAULT_APPEND_LIMITS: AppendLimits = { records: 10_000, bytes: 1536 * 1024, headers: 256 };
-
-export function appendLimitsOf(limits: Limits): AppendLimits {
-  return limits.append ?? DEFAULT_APPEND_LIMITS;
 }
 
 /** Fences and stream names are short because the state machine keeps them all in memory. */
@@ -47,6 +40,7 @@ export const DEFAULT_LIMITS: Limits = {
   operationsInTxn: 1024,
   watchesPerConnection: 10_000,
   rangeEntries: 10_000,
+  append: { records: 10_000, bytes: 1536 * 1024, headers: 256 },
 };
 
 /** The maximum nesting depth of transactions, counting the outermost. */

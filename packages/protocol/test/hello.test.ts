@@ -30,7 +30,7 @@ describe("the handshake", () => {
   it("a hello and its answer have the bytes that docs/internals/protocol.md shows", () => {
     expect(encodeHello(hello).toString("hex")).to.equal("95a6726166746b760707c0a3617070");
     expect(answerHello(hello, { ...node, leader: null, members: [] }).bytes.toString("hex")).to.equal(
-      "98a6726166746b76c307a26331a26e31c097ce00400000cd1000ce00010000ce00100000cd0400cd2710cd271090",
+      "98a6726166746b76c307a26331a26e31c09ace00400000cd1000ce00010000ce00100000cd0400cd2710cd2710cd2710ce00180000cd010090",
     );
   });
 
@@ -92,7 +92,7 @@ describe("the handshake", () => {
       "c1",
       "n1",
       null,
-      [4_000_000, 1, 1, 1, 1, 1, 1, 99],
+      [4_000_000, 1, 1, 1, 1, 1, 1, 1, 1, 1, 99],
       [],
       "more",
     ]);

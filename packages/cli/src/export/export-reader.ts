@@ -138,7 +138,7 @@ function requireCount(
   throw badLine(line, `counts ${counted(stated, noun)}, but the export has ${actual}: ${advice}`);
 }
 
-/** Warns once about each unknown field. It is not an error, because raftkv 0.1.0 and 0.2.0 accept unknown fields. */
+/** Warns once about each unknown field. It is not an error, because other programs may write exports too. */
 class UnknownFields {
   readonly #warn: (text: string) => void;
   readonly #warned = new Set<string>();

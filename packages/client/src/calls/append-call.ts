@@ -1,4 +1,4 @@
-import { Op, appendLimitsOf, appendRequest } from "@raftkv/protocol";
+import { Op, appendRequest } from "@raftkv/protocol";
 import type { ErrorReply, Limits, RaftKvError, Reply, TxnAppend, WireRequest } from "@raftkv/protocol";
 import type { Part } from "../model/records.js";
 import { SMALL_BYTES, appendBytesFault, appendTooLarge } from "./call.js";
@@ -103,7 +103,7 @@ class PartsCall extends TxnCall implements RecordsCall {
 }
 
 function partFault({ bytes, count, headers }: Part, limits: Limits): RaftKvError | null {
-  const allowed = appendLimitsOf(limits);
+  const allowed = limits.append;
   if (count > allowed.records) return appendTooLarge(count, "records", allowed.records, "append-records");
   if (headers > allowed.headers)
     return appendTooLarge(headers, "headers in one record", allowed.headers, "record-headers");

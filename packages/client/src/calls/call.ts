@@ -1,4 +1,4 @@
-import { RaftKvError, appendLimitsOf, tooLargeMessage } from "@raftkv/protocol";
+import { RaftKvError, tooLargeMessage } from "@raftkv/protocol";
 import type { ErrorReply, KeyRange, Limits, Op, Reply, WireRequest } from "@raftkv/protocol";
 import type { Connection } from "../transport/connection.js";
 import type { Route } from "../transport/leader-finder.js";
@@ -44,7 +44,7 @@ export function rangeFault({ start, end }: KeyRange, limits: Limits): RaftKvErro
 }
 
 export function appendBytesFault(records: Uint8Array, limits: Limits): RaftKvError | null {
-  const { bytes } = appendLimitsOf(limits);
+  const { bytes } = limits.append;
   return records.length > bytes ? appendTooLarge(records.length, "bytes", bytes, "append-bytes") : null;
 }
 

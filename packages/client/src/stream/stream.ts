@@ -1,4 +1,4 @@
-import { DEFAULT_APPEND_LIMITS, RaftKvError } from "@raftkv/protocol";
+import { DEFAULT_LIMITS, RaftKvError } from "@raftkv/protocol";
 import type { StreamChange, StreamChangeReply, StreamInfoReply } from "@raftkv/protocol";
 import type { Bytes } from "../base/bytes.js";
 import { appendCall } from "../calls/append-call.js";
@@ -52,7 +52,7 @@ export class Stream<K extends Bytes = Bytes> {
 
   /** The cluster's limits for one append. The bytes include headers and a few bytes of framing for each record. */
   get limits(): { readonly records: number; readonly bytes: number } {
-    const { bytes, records } = this.#context.limits()?.append ?? DEFAULT_APPEND_LIMITS;
+    const { bytes, records } = this.#context.limits()?.append ?? DEFAULT_LIMITS.append;
     return { records, bytes };
   }
 

@@ -1,4 +1,4 @@
-import { DEFAULT_LIMITS, RaftKvError, appendLimitsOf } from "@raftkv/protocol";
+import { DEFAULT_LIMITS, RaftKvError } from "@raftkv/protocol";
 import { clearTimeout, setImmediate, setTimeout } from "@raftkv/base/timers";
 import type { Timer } from "@raftkv/base/timers";
 import { toPipelineSize } from "../kv/appender.js";
@@ -112,7 +112,7 @@ export class StreamWriter {
     this.#lingerMs = options.lingerMs === 0 ? 0 : toMilliseconds("lingerMs", options.lingerMs, 0);
     this.#batchTimeoutMs = toMilliseconds("batchTimeoutMs", options.batchTimeoutMs, 30_000);
     const limits = context.limits() ?? DEFAULT_LIMITS;
-    const { bytes, records } = appendLimitsOf(limits);
+    const { bytes, records } = limits.append;
     this.#batchMax = {
       records: Math.min(records, toCount("maxBatchRecords", options.maxBatchRecords, 0) || records),
       bytes: Math.min(bytes, toSize("maxBatchBytes", options.maxBatchBytes, BATCH_BYTES)),

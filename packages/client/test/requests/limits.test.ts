@@ -1,4 +1,4 @@
-import { DEFAULT_LIMITS, appendLimitsOf } from "@raftkv/protocol";
+import { DEFAULT_LIMITS } from "@raftkv/protocol";
 import { expect } from "chai";
 import { appendBytesFault, bytesFault, rangeFault } from "../../dist/calls/call.js";
 
@@ -10,7 +10,7 @@ describe("the client's checks of sizes (C7)", () => {
     ["a value", limits.valueBytes, (value) => bytesFault(one, value, limits)],
     ["a range's start", limits.keyBytes + 1, (start) => rangeFault({ start, end: null }, limits)],
     ["a range's end", limits.keyBytes + 1, (end) => rangeFault({ start: one, end }, limits)],
-    ["an append", appendLimitsOf(limits).bytes, (records) => appendBytesFault(records, limits)],
+    ["an append", limits.append.bytes, (records) => appendBytesFault(records, limits)],
   ];
   for (const [what, limit, check] of CHECKS) {
     it(`pass ${what} of exactly the limit, and refuse one byte more`, () => {

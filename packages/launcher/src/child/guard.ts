@@ -39,7 +39,7 @@ export function machineMs(): number {
 export const MESSAGES_FD = 3;
 
 const MAIN = fileURLToPath(new URL("guard-main.js", import.meta.url));
-/** Tells a guard the session of its raftkv. An outer raftkv of 0.7.0 or 0.8.0 recognizes a guard by this variable. */
+/** Tells a guard the session of its raftkv. The guard puts it into its name, by which an outer raftkv knows it. */
 export const GUARD_VARIABLE = "RAFTKV_GUARD_OF_SESSION";
 
 /** A helper process that stops the command if this process is killed or stalls. See guard-main.ts. */

@@ -29,7 +29,7 @@ export function guardAgainstPages(
   // A report of damage may name a key, and a request with credentials lets a page guess passwords.
   const isSensitive =
     isCostly || pathname === "/v1/clients" || reportsDamage || request.headers.authorization !== undefined;
-  // As in 0.2.0, any other request is served under every name, until the operator lists the node's names.
+  // Any other request is served under every name, until the operator lists the node's names.
   const isGuarded = isSensitive || (options.consoleHosts ?? []).length > 0;
   if (isGuarded && isFromBrowser(request)) {
     if (!isOwnHost(request, options)) return { code: "UNKNOWN_HOST", error: UNKNOWN_HOST };

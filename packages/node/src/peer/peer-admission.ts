@@ -62,7 +62,7 @@ export class PeerAdmission implements LinkAdmission {
 
   /**
    * Returns whether this node heeds a peer, which it does unless another run was admitted as the same member. It always
-   * heeds a peer that looks like a CLI probe, because nodes of version 0.1.0 look like that too.
+   * heeds a peer that looks like a CLI probe.
    */
   counts(peer: PeerIdentity): boolean {
     const admitted = this.#countedRuns.get(peer.name);

@@ -69,13 +69,6 @@ describe("parseNodeOptions", () => {
     ]);
   });
 
-  it("keeps the earlier default of 1 MiB for values if --max-frame-bytes fits only that", () => {
-    expect(parse({ maxFrameBytes: "1200KiB" }).maxValueBytes).to.equal(1_048_576);
-    expect(failureOf({ maxFrameBytes: "1200KiB", maxValueBytes: "1536KiB" }).setting).to.equal(
-      "--max-frame-bytes",
-    );
-  });
-
   it("accepts several spellings of off for etcdApi, and refuses a typo", () => {
     expect(parse().etcdApi).to.equal("on");
     for (const etcdApi of ["off", " OFF", false, "0"]) expect(parse({ etcdApi }).etcdApi).to.equal("off");
@@ -95,11 +88,11 @@ describe("parseNodeOptions", () => {
     expect(parse({ minTtlMs: "5000", maxTtlMs: "5000" }).maxTtlMs).to.equal(5_000);
   });
 
-  it("keeps the default for values if a frame exactly fits the largest put and a sixteenth", () => {
+  it("takes a frame only if it fits the largest put and a sixteenth", () => {
     const { maxKeyBytes, maxValueBytes } = parse();
     const leastFrameBytes = ((maxKeyBytes + maxValueBytes) * 17) / 16;
     expect(parse({ maxFrameBytes: String(leastFrameBytes) }).maxValueBytes).to.equal(maxValueBytes);
-    expect(parse({ maxFrameBytes: String(leastFrameBytes - 1) }).maxValueBytes).to.equal(1_048_576);
+    expect(() => parse({ maxFrameBytes: String(leastFrameBytes - 1) })).to.throw("--max-value-bytes");
   });
 
   it("has a metrics address only if one is given", () => {

@@ -1,7 +1,7 @@
 // The requests of streams, in both directions. The `…Request` functions encode them for a client. The `want…` functions
 // validate and decode their fields on a node.
 import { measureRecords } from "./chunk.js";
-import { FENCE_BYTES_MAX, STREAM_NAME_BYTES_MAX, appendLimitsOf } from "../limits.js";
+import { FENCE_BYTES_MAX, STREAM_NAME_BYTES_MAX } from "../limits.js";
 import type { Limits } from "../limits.js";
 import type { StreamChange, StreamSeek, StreamSettings, TxnAppend } from "../model.js";
 import { Op } from "../op.js";
@@ -94,7 +94,7 @@ export function wantAppend(fields: readonly unknown[], at: number, limits: Limit
 function wantRecords(value: unknown, limits: Limits): Buffer {
   if (!Buffer.isBuffer(value))
     throw new RequestFault(`the records are ${describe(value)}: bytes are expected`);
-  const maximum = appendLimitsOf(limits);
+  const maximum = limits.append;
   if (value.length > maximum.bytes) throw tooMany(value.length, "bytes", maximum.bytes, "append-bytes");
   const measure = measureRecords(value);
   if (measure === null) throw new RequestFault("the last record of the append is cut short");

@@ -134,7 +134,7 @@ export class HeldJob {
     const crashedJob = { ...this.stored, failed: this.attempt, crashes: crashes + 1 };
     if (this.attempt < attempts) {
       // After its first attempt the job keeps its entry's name, and so its position. After later crashes, random delays
-      // separate the jobs that crashed together. That also helps workers of 0.3.0, which do not isolate such jobs.
+      // separate the jobs that crashed together.
       if (this.attempt === 1) await this.#end([put(this.#key, encodeJob(crashedJob))]);
       else await this.#reschedule(crashedJob, Math.ceil(Math.random() * this.#backoffMs));
       return;

@@ -1,6 +1,6 @@
 // The entry point of the whole state machine would load LevelDB into every program that only reads settings.
 import { DEFAULT_STREAMS_MAX } from "@raftkv/fsm/settings";
-import { DEFAULT_APPEND_LIMITS } from "@raftkv/protocol";
+import { DEFAULT_LIMITS } from "@raftkv/protocol";
 import { KIB, MIB } from "./knob.js";
 import type { Knob } from "./knob.js";
 
@@ -13,21 +13,21 @@ export const STREAM_KNOBS = {
     description: "streams in the cluster, including those being deleted",
   },
   maxAppendRecords: {
-    default: DEFAULT_APPEND_LIMITS.records,
+    default: DEFAULT_LIMITS.append.records,
     min: 1,
     max: 10_000_000,
     unit: "count",
     description: "records per append",
   },
   maxAppendBytes: {
-    default: DEFAULT_APPEND_LIMITS.bytes,
+    default: DEFAULT_LIMITS.append.bytes,
     min: 1 * KIB,
     max: 128 * MIB,
     unit: "bytes",
     description: "bytes per append, including headers; at most half a frame",
   },
   maxRecordHeaders: {
-    default: DEFAULT_APPEND_LIMITS.headers,
+    default: DEFAULT_LIMITS.append.headers,
     min: 1,
     max: 65_536,
     unit: "count",
