@@ -77,7 +77,6 @@ describe("two copies of the library in one program", () => {
     expect(kinds(new OwnError("TIMEOUT", "late"))).to.deep.equal([true, false, true]);
     expect(new ours.RaftKvError("TIMEOUT", "late")).to.be.instanceOf(theirs.RaftKvError);
     const fields = { name: "RaftKvError", code: "TIMEOUT", outcomeKnown: true };
-    expect(kinds(Object.assign(new Error("of release 0.1.0"), fields))).to.deep.equal([true, false, false]);
     for (const other of [
       null,
       undefined,

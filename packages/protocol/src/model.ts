@@ -52,7 +52,7 @@ export interface TxnPut {
   readonly lease: number;
   /** Whether to return the previous entry. */
   readonly wantPrevious: boolean;
-  /** Absent for a plain put, which every version supports. */
+  /** Absent for a plain put. */
   readonly extra?: PutExtra;
 }
 export interface PutExtra {
@@ -97,7 +97,7 @@ export interface TxnDelete {
 }
 export interface TxnGet extends RangeSelection {
   readonly kind: "get";
-  /** Absent for a plain get, which every version supports. */
+  /** Absent for a plain get. */
   readonly extra?: GetExtra;
 }
 export type SortTarget = "key" | "version" | "create" | "mod" | "value";
@@ -213,7 +213,7 @@ export interface HistoryQuery {
   readonly limit: number;
   /** Whether to list only the deletions that are their keys' last changes. */
   readonly isDeleted: boolean;
-  /** Lists only one author's changes, or leaves out the keys of queues and locks. It needs protocol version 6. */
+  /** Lists only one author's changes, or leaves out the keys of queues and locks. */
   readonly filter?: { readonly by: string | null; readonly isFolded: boolean };
 }
 
@@ -266,8 +266,7 @@ export interface UndoQuery {
   readonly by: string | null;
   /**
    * Allows *runs*, which are series of changes to one key that are reverted together (F17). Without a `revision`, the
-   * query then selects puts as well as deletions, and also what earlier undos wrote, unless `keepsUndos` is set. It
-   * needs protocol version 6.
+   * query then selects puts as well as deletions, and also what earlier undos wrote, unless `keepsUndos` is set.
    */
   readonly runs?: { readonly keepsUndos: boolean };
 }

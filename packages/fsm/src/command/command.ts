@@ -8,7 +8,7 @@ import type {
   TxnPut,
   Undo,
 } from "@raftkv/protocol/model";
-import type { QuotaChange } from "@raftkv/protocol";
+import type { QuotaChange } from "@raftkv/protocol/quotas";
 import type { UsersChange } from "../auth/users-change.js";
 import type { ClientRef } from "../past/authors.js";
 import type { Alarm } from "../state/alarms.js";

@@ -1,4 +1,4 @@
-import type { QuotaOutcome } from "@raftkv/protocol";
+import type { QuotaOutcome } from "@raftkv/protocol/quotas";
 import type { StreamInfo, UndoOutcome } from "@raftkv/protocol/model";
 import type { KeyValue } from "@raftkv/store";
 import type { Settings } from "../state/settings.js";

@@ -1,6 +1,6 @@
 // The one mechanism for everything that clients hold and that can run out: leases, streams and sessions in the state
 // machine, and connections and watches on each node.
-import type { Owner } from "@raftkv/protocol";
+import type { Owner } from "@raftkv/protocol/quotas";
 import { textOf } from "../bytes/bytes.js";
 import { splitLabel } from "../past/authors.js";
 

@@ -1,6 +1,6 @@
 // Encodes the prefixes' quotas for a checkpoint. Newer log formats append sections, each with a row for every quota:
 // `STEPS_FORMAT` adds the queue metadata, and `OVERDRAFT_FORMAT` the overdraft.
-import { QUOTA_LIMITS } from "@raftkv/protocol";
+import { QUOTA_LIMITS } from "@raftkv/protocol/quotas";
 import { readName, writeName } from "../auth/users-change.js";
 import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";

@@ -3,8 +3,8 @@
 //
 // An entry passes three stages. `refusePut` or `refuseWrites` judges it before it writes anything. The store then
 // reports each write to `changing`. Finally, `settle` adds those writes to the figures.
-import { QUOTA_LIMITS } from "@raftkv/protocol";
-import type { QuotaChange, QuotaStatus } from "@raftkv/protocol";
+import { QUOTA_LIMITS } from "@raftkv/protocol/quotas";
+import type { QuotaChange, QuotaStatus } from "@raftkv/protocol/quotas";
 import { compareBytes, prefixRange, singleKey } from "@raftkv/base";
 import type { MutationBatch, PlacedPut, Store } from "@raftkv/store";
 import type { ByteReader } from "../bytes/byte-reader.js";

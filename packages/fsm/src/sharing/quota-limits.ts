@@ -1,6 +1,6 @@
 // The limits of a quota: how they are encoded and changed, and the refusal at one.
-import { QUOTA_LIMITS } from "@raftkv/protocol";
-import type { QuotaChange, QuotaFigures, QuotaLimit, QuotaScope } from "@raftkv/protocol";
+import { QUOTA_LIMITS } from "@raftkv/protocol/quotas";
+import type { QuotaChange, QuotaFigures, QuotaLimit, QuotaScope } from "@raftkv/protocol/quotas";
 import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
 import { refused } from "../command/result.js";

@@ -17,7 +17,7 @@
 //   counts. A worker can thus always claim a job, keep its result or mark it as dead.
 //
 // The rule is frozen: it decides what a replica stores, so any change would need a new log format (F1).
-import type { QuotaFigures } from "@raftkv/protocol";
+import type { QuotaFigures } from "@raftkv/protocol/quotas";
 import type { MutationBatch } from "@raftkv/store";
 import { nameOf } from "../bytes/bytes.js";
 import { OVERDRAFT_FORMAT } from "../command/log-format.js";

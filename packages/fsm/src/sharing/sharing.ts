@@ -1,4 +1,4 @@
-import type { QuotaChange, QuotaFigures, QuotaStatus } from "@raftkv/protocol";
+import type { QuotaChange, QuotaFigures, QuotaStatus } from "@raftkv/protocol/quotas";
 import { MEMBER_USER } from "../auth/users.js";
 import type { Users } from "../auth/users.js";
 import { readName, writeName } from "../auth/users-change.js";

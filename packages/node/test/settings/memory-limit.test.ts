@@ -29,7 +29,7 @@ describe("the sizes of the caches under a memory limit", () => {
     const sizes = { storeHeaderBytes: 16 * MIB, storeCacheBytes: 16 * MIB, walMemtableBytes: 4 * MIB };
     expect(parsed()).to.include(sizes);
     const { storeHeaderBytes: _, ...others } = parsed();
-    expect(withDefaults(others as NodeOptions)).to.include(sizes);
+    expect(withDefaults(others)).to.include(sizes);
     expect(storeBufferSizes()).to.deep.equal({
       memtableBytesMax: 16 * MIB,
       blockCacheBytes: 4 * MIB,
@@ -45,7 +45,7 @@ describe("the sizes of the caches under a memory limit", () => {
     expect(parsed({ memoryBytes: "2GiB" })).to.include({ ...USUAL, storeHeaderBytes: 256 * MIB });
     expect(parsed({ memoryBytes: "auto" })).to.include(USUAL);
     const { storeHeaderBytes: _, storeCacheBytes: __, ...others } = parsed();
-    expect(withDefaults({ ...others, memoryBytes: 512 * MIB } as NodeOptions)).to.include(sizes);
+    expect(withDefaults({ ...others, memoryBytes: 512 * MIB })).to.include(sizes);
     expect(storeBufferSizes(512 * MIB)).to.include({ memtableBytesMax: 32 * MIB });
     limitTo(512 * MIB);
     expect(parsed({ memoryBytes: "2GiB" })).to.include(sizes);

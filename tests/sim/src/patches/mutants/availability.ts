@@ -92,7 +92,7 @@ export const AVAILABILITY_MUTANTS: readonly Mutant[] = [
     rule: "R42",
     says: "the store waits on a short disk",
     file: "node/src/group/group.ts",
-    original: " && this.#host.space.hasSpare",
+    original: " &&\n      this.#host.space.hasSpare",
     replacement: "",
     tests: FETCHING_FIRST,
   },
