@@ -6,18 +6,16 @@ import { withClient } from "../connect/cluster-request.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
 import { readPointOf, readPointOptions, revisionOf } from "../connect/read-point.js";
 import type { ReadPointArguments } from "../connect/read-point.js";
-import { parseDuration } from "../input/duration.js";
-import { findEndpoints, namedCluster, stoppedHint } from "../connect/endpoints.js";
+import { namedCluster, stoppedHint } from "../connect/endpoints.js";
 import { requireAccess, requireOneCluster, readNodeRows } from "../connect/node-table.js";
 import type { NodeRow } from "../connect/node-table.js";
 import { wholeNumber } from "../input/numbers.js";
 import { say, sayJson, sayTable } from "../output/output.js";
-import { findLogin } from "../connect/login.js";
-import { findTls } from "../connect/tls-options.js";
 import { historyCommand } from "./admin/history.js";
 import { leasesCommand } from "./admin/leases.js";
 import { resumeExpiryCommand } from "./admin/resume-expiry.js";
-import { clusterOptions, timeoutOption } from "../input/shared-options.js";
+import { clusterOptions, requiredOperand, timeoutOption } from "../input/shared-options.js";
+import { nodeAccess } from "../connect/node-access.js";
 
 /** Asks each node for its status. `hash` also asks for hashes: of the current state if true, or at a revision. */
 async function readMemberRows(
@@ -25,14 +23,8 @@ async function readMemberRows(
   argv: ClusterOptions,
   hash: boolean | number,
 ): Promise<readonly NodeRow[]> {
-  const timeoutMs = parseDuration("--timeout", argv.timeout);
-  const endpoints = findEndpoints(argv.endpoints, context.env, context.cwd);
-  const rows = await readNodeRows(endpoints, {
-    timeoutMs,
-    hash,
-    tls: findTls(argv, context),
-    login: await findLogin(argv, context),
-  });
+  const { access, endpoints } = await nodeAccess(context, argv);
+  const rows = await readNodeRows(endpoints, { ...access, hash });
   requireAccess(rows);
   // Nothing may be changed or compared if the endpoints belong to different clusters.
   requireOneCluster(rows, namedCluster(argv, context.env));
@@ -62,9 +54,7 @@ function requireAllSucceeded(
 }
 
 async function checkpoint(context: Context, argv: ClusterOptions): Promise<ExitCode> {
-  const timeoutMs = parseDuration("--timeout", argv.timeout);
-  const tls = findTls(argv, context);
-  const login = await findLogin(argv, context);
+  const { login, timeoutMs, tls } = (await nodeAccess(context, argv)).access;
   const nodes = await readMemberRows(context, argv, false);
   const rows = await Promise.all(
     nodes.map(async ({ endpoint, name, reachable, reason, route }) => {
@@ -199,11 +189,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       "discard the history before a revision",
       (command) =>
         clusterOptions(command)
-          .positional("revision", {
-            type: "string",
-            demandOption: true,
-            describe: "the oldest revision to keep, or now for the current one",
-          })
+          .positional("revision", requiredOperand("the oldest revision to keep, or now for the current one"))
           .example("$0 admin compact 1000", "reads and watches of revisions below 1000 will fail")
           .example("$0 admin compact now", "free the space of all old versions and deleted keys"),
       chosen.runs(compact),

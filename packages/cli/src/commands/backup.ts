@@ -2,12 +2,13 @@ import type { Argv } from "yargs";
 import type { Chosen } from "@raftkv/base/command";
 import { readPointOptions } from "../connect/read-point.js";
 import { backupOptions } from "../input/backup-source.js";
-import { keyRangeOptions } from "../input/key-arguments.js";
+import { END, KEY_OR_ALL, keyRangeOptions } from "../input/key-arguments.js";
 import {
   clusterOptions,
   encodingOption,
   flagOption,
   jsonOption,
+  requiredOperand,
   textOption,
 } from "../input/shared-options.js";
 import { accept } from "./backup/accept.js";
@@ -20,11 +21,7 @@ import { restoreOptions } from "./snapshot/restore-options.js";
 
 function locationOptions<T>(parser: Argv<T>) {
   return parser
-    .positional("location", {
-      type: "string",
-      demandOption: true,
-      describe: "the nodes' --backup-to: a directory, or s3://BUCKET/PREFIX",
-    })
+    .positional("location", requiredOperand("the nodes' --backup-to: a directory, or s3://BUCKET/PREFIX"))
     .option("json", jsonOption);
 }
 
@@ -48,11 +45,8 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       "show who changed keys, and when, beyond the cluster's history",
       (command) =>
         keyRangeOptions(backupOptions(locationOptions(command)))
-          .positional("key", {
-            type: "string",
-            describe: "a key, or the start of a range; omit it for all keys",
-          })
-          .positional("end", { type: "string", describe: "the end of the range (exclusive)" })
+          .positional("key", KEY_OR_ALL)
+          .positional("end", END)
           .option(
             "since",
             textOption("list the changes after this time: 2h, 09:41", "the backup's beginning"),
@@ -70,11 +64,10 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       "write one moment of the backup to a snapshot file",
       (command) =>
         readPointOptions(backupOptions(locationOptions(command)), "take the state at")
-          .positional("file", {
-            type: "string",
-            demandOption: true,
-            describe: "the output file, which is not encrypted; - for standard output",
-          })
+          .positional(
+            "file",
+            requiredOperand("the output file, which is not encrypted; - for standard output"),
+          )
           .option("force", flagOption("overwrite an existing file"))
           .example(
             "$0 backup fetch /mnt/backups shop.snap --at 09:41",

@@ -25,7 +25,7 @@ import { findTls } from "../connect/tls-options.js";
 import { textArgument } from "../input/byte-text.js";
 import { parseDuration } from "../input/duration.js";
 import { wholeNumber } from "../input/numbers.js";
-import { endpointOptions, jsonOption, textOption, timeoutOption } from "../input/shared-options.js";
+import { endpointOptions, jsonOption, optionWithDefault, timeoutOption } from "../input/shared-options.js";
 import { say, sayJson } from "../output/output.js";
 import { shownCount, shownSize } from "../top/view.js";
 
@@ -247,13 +247,13 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
     (command) =>
       endpointOptions(command)
         .option("time", timeoutOption("10s", "how long to run"))
-        .option("callers", { ...textOption("how many requests may be under way at once"), default: "16" })
-        .option("value-size", { ...textOption("the size of each value: 100, 4KiB"), default: "256" })
-        .option("rate", {
-          ...textOption("requests a second, of which a tenth are puts; 0 for no limit"),
-          default: "1000",
-        })
-        .option("prefix", { ...textOption("where to create the temporary folder of keys"), default: "" })
+        .option("callers", optionWithDefault("how many requests may be under way at once", "16"))
+        .option("value-size", optionWithDefault("the size of each value: 100, 4KiB", "256"))
+        .option(
+          "rate",
+          optionWithDefault("requests a second, of which a tenth are puts; 0 for no limit", "1000"),
+        )
+        .option("prefix", optionWithDefault("where to create the temporary folder of keys", ""))
         .option(
           "timeout",
           timeoutOption("10s", "how long to wait for the cluster at the start and at the end"),

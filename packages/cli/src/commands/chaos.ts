@@ -15,7 +15,7 @@ import { BIN } from "../connect/caller.js";
 import { textArgument } from "../input/byte-text.js";
 import { parseDuration } from "../input/duration.js";
 import { wholeNumber } from "../input/numbers.js";
-import { flagOption, jsonOption, textOption } from "../input/shared-options.js";
+import { flagOption, jsonOption, optionWithDefault, textOption } from "../input/shared-options.js";
 import { say, sayJson } from "../output/output.js";
 
 const NODES_MAX = 7;
@@ -312,7 +312,7 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
           ),
         )
         .option("report", textOption("write a page of what happened to this HTML file"))
-        .option("nodes", { ...textOption(`the number of nodes, 3 to ${NODES_MAX}`), default: "3" })
+        .option("nodes", optionWithDefault(`the number of nodes, 3 to ${NODES_MAX}`, "3"))
         .option("json", jsonOption)
         .epilogue(
           `Faults:\n${ALL_FAULTS.map(({ about, name }) => `  ${name.padEnd(12)} ${about}`).join("\n")}\n\n` +

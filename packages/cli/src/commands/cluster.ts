@@ -25,8 +25,11 @@ import { bringBack, stoppedNodes } from "./cluster/start-node.js";
 import { runCluster } from "./cluster/start.js";
 import {
   directoryOption,
+  flagOption,
   jsonOption,
   newDirectoryOption,
+  optionWithDefault,
+  requiredOperand,
   textOption,
   timeoutOption,
 } from "../input/shared-options.js";
@@ -92,11 +95,7 @@ async function stop(context: Context, directory: string, limitMs: number, json: 
   throw new CliError("STILL_RUNNING", EXIT.unavailable, `${result.left.join(", ")} could not be stopped`);
 }
 
-const NODE_ARGUMENT = {
-  type: "string",
-  demandOption: true,
-  describe: "the node's name, such as n1",
-} as const;
+const NODE_ARGUMENT = requiredOperand("the node's name, such as n1");
 
 export function register(parser: Argv, chosen: Chosen): Argv {
   return parser
@@ -106,35 +105,19 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       "start a new cluster, or resume the one in --dir",
       (command) =>
         command
-          .option("nodes", {
-            type: "string",
-            requiresArg: true,
-            describe: "the number of nodes",
-            defaultDescription: "3",
-          })
+          .option("nodes", textOption("the number of nodes", "3"))
           .option("dir", newDirectoryOption)
-          .option("client-port", {
-            type: "string",
-            requiresArg: true,
-            describe: "the port of n1; the other nodes count up from it, and 0 picks free ports",
-            defaultDescription: "7401",
-          })
-          .option("peer-port", {
-            type: "string",
-            requiresArg: true,
-            describe: "the port of n1; the other nodes count up from it, and 0 picks free ports",
-            defaultDescription: "7501",
-          })
-          .option("console", {
-            ...textOption("the nodes' web console: off, read-only or on"),
-            defaultDescription: "on",
-          })
+          .option(
+            "client-port",
+            textOption("the port of n1; the other nodes count up from it, and 0 picks free ports", "7401"),
+          )
+          .option(
+            "peer-port",
+            textOption("the port of n1; the other nodes count up from it, and 0 picks free ports", "7501"),
+          )
+          .option("console", textOption("the nodes' web console: off, read-only or on", "on"))
           .option("console-hosts", textOption("further names under which browsers reach the nodes: NAME,…"))
-          .option("detach", {
-            type: "boolean",
-            default: false,
-            describe: "run the nodes in the background",
-          })
+          .option("detach", flagOption("run the nodes in the background"))
           .option(
             "timeout",
             timeoutOption("30s", "how long to wait for startup progress, or for nodes to stop"),
@@ -197,12 +180,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       (command) =>
         command
           .positional("node", { ...NODE_ARGUMENT, describe: `${NODE_ARGUMENT.describe}, "leader" or "all"` })
-          .option("signal", {
-            type: "string",
-            requiresArg: true,
-            default: "SIGKILL",
-            describe: "the signal to send",
-          })
+          .option("signal", optionWithDefault("the signal to send", "SIGKILL"))
           .option("dir", directoryOption)
           .option("json", jsonOption)
           .example("$0 cluster kill leader", "simulate a crash, and wait for the process to exit")

@@ -1,8 +1,9 @@
+import { once } from "node:events";
 import type { Argv } from "yargs";
 import { untilSignalled } from "@raftkv/launcher";
 import type { Chosen, Context, ExitCode, Heading } from "@raftkv/base/command";
 import { EXIT, usageError } from "@raftkv/base/command";
-import { textArgument } from "../input/byte-text.js";
+import { nonEmptyText, textArgument } from "../input/byte-text.js";
 import { withClient } from "../connect/cluster-request.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
 import { parseDuration } from "../input/duration.js";
@@ -10,7 +11,7 @@ import { lineOf } from "../input/key-value-text.js";
 import { marginOf, marginOption } from "../lock/margin.js";
 import { bytesFields, sayChunk } from "../output/output.js";
 import { endWithReader } from "../output/reader-gone.js";
-import { clusterOptions, flagOption, timeoutOption } from "../input/shared-options.js";
+import { clusterOptions, flagOption, requiredOperand, timeoutOption } from "../input/shared-options.js";
 
 interface ElectArguments extends ClusterOptions {
   readonly name: string;
@@ -32,15 +33,10 @@ async function sayLeader(context: Context, json: boolean, token: number, value: 
 }
 
 /** Resolves when the process receives a termination signal, and rejects when leadership is lost. */
-function ended(ending: AbortSignal, lost: AbortSignal): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const look = (): void => {
-      if (ending.aborted) resolve();
-      else if (lost.aborted) reject(lost.reason as Error);
-    };
-    for (const signal of [ending, lost]) signal.addEventListener("abort", look);
-    look();
-  });
+async function ended(ending: AbortSignal, lost: AbortSignal): Promise<void> {
+  const either = AbortSignal.any([ending, lost]);
+  if (!either.aborted) await once(either, "abort");
+  if (!ending.aborted) lost.throwIfAborted();
 }
 
 async function run(
@@ -48,8 +44,7 @@ async function run(
   argv: ElectArguments,
   afterDashes: readonly string[],
 ): Promise<ExitCode> {
-  const name = textArgument("NAME", argv.name);
-  if (name === "") throw usageError("NAME is empty");
+  const name = nonEmptyText("NAME", argv.name);
   const ttlSeconds = parseDuration("--ttl", argv.ttl) / 1000;
   const marginPercent = marginOf(argv.margin);
   if (argv.listen === (argv.value !== undefined))
@@ -91,7 +86,7 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
     heading.describe,
     (command) =>
       clusterOptions(command, "how long to try to connect; the election itself has no time limit")
-        .positional("name", { type: "string", demandOption: true, describe: "the name of the election" })
+        .positional("name", requiredOperand("the name of the election"))
         .positional("value", { type: "string", describe: "the value to publish while leading" })
         .option("listen", flagOption("print the current leader and every change, until Ctrl-C"))
         .option("ttl", timeoutOption("10s", "how long an unresponsive leader keeps the leadership"))

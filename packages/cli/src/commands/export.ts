@@ -1,3 +1,4 @@
+import type { KeyRange } from "@raftkv/base";
 import type { Argv } from "yargs";
 import type { Chosen, Context, ExitCode, Heading } from "@raftkv/base/command";
 import { EXIT, counted, usageError } from "@raftkv/base/command";
@@ -12,20 +13,18 @@ import type { ExportSource } from "../export/export-source.js";
 import { backupOptions, withStoreOf } from "../input/backup-source.js";
 import type { BackupArguments } from "../input/backup-source.js";
 import { argumentBytes } from "../input/byte-text.js";
-import { keyRangeOf, keyRangeOptions } from "../input/key-arguments.js";
-import type { KeyArguments } from "../input/key-arguments.js";
+import { END, KEY_OR_ALL, keyRangeOptions, rangeOrAll } from "../input/key-arguments.js";
+import type { OptionalKeyArguments } from "../input/key-arguments.js";
 import { toEtcdOptions } from "../migration/options.js";
 import type { ToEtcdArguments } from "../migration/options.js";
 import { requireReader } from "../output/reader-gone.js";
 import { sayChunk } from "../output/output.js";
 import { ProgressBar } from "../output/progress-bar.js";
 import { spanOf } from "../export/chunks.js";
-import type { Span } from "../export/chunks.js";
 import { clusterOptions, encodingOption, textOption } from "../input/shared-options.js";
 
 interface ExportArguments
-  extends ClusterOptions, Omit<KeyArguments, "key">, ReadPointArguments, BackupArguments, ToEtcdArguments {
-  readonly key: string | undefined;
+  extends ClusterOptions, OptionalKeyArguments, ReadPointArguments, BackupArguments, ToEtcdArguments {
   readonly snapshot: string | undefined;
 }
 
@@ -33,11 +32,10 @@ const PROGRESS_FROM_KEYS = 10_000;
 
 async function run(context: Context, argv: ExportArguments): Promise<ExitCode> {
   const { key, snapshot } = argv;
-  if (key === undefined && (argv.prefix || argv.fromKey))
-    throw usageError("KEY is missing: --prefix and --from-key require it");
+
   if (snapshot === undefined && (argv.backupKeyFile ?? argv.config ?? argv.cluster) !== undefined)
     throw usageError("--config, --backup-key-file and --cluster need --snapshot with the backup's location");
-  const span = spanOf(key === undefined ? { prefix: Buffer.alloc(0) } : keyRangeOf({ ...argv, key }));
+  const span = spanOf(rangeOrAll(argv));
   // The revision or time of --revision or --at. 0 means the latest state.
   const point = readPointOf(argv);
   if (argv.toEtcd !== undefined) {
@@ -55,7 +53,7 @@ async function run(context: Context, argv: ExportArguments): Promise<ExitCode> {
   if (snapshot !== undefined)
     return withStoreOf(context, { ...argv, location: snapshot }, point || null, async (replay) => {
       const source = await snapshotSource(replay, span);
-      const has = async (keys: Span): Promise<boolean> =>
+      const has = async (keys: KeyRange): Promise<boolean> =>
         ((await source.page(keys))?.entries.length ?? 0) > 0;
       return write(context, argv, { source, span, has, asked: 0, warnings: [] });
     });
@@ -67,7 +65,7 @@ async function run(context: Context, argv: ExportArguments): Promise<ExitCode> {
       timeoutMs,
       warn: (text) => warnings.push(text),
     });
-    const has = (keys: Span, revision: number): Promise<boolean> =>
+    const has = (keys: KeyRange, revision: number): Promise<boolean> =>
       client.getRange(keys, { limit: 1, keysOnly: true, revision }).then(
         ({ entries }) => entries.length > 0,
         // This read only serves a hint. The export is complete, so a denied read must not fail it.
@@ -131,11 +129,8 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
         ),
       )
         .option("snapshot", textOption("read this snapshot file or backup location, not the cluster"))
-        .positional("key", {
-          type: "string",
-          describe: "a key, or the start of a range; omit it for all keys",
-        })
-        .positional("end", { type: "string", describe: "the end of the range (exclusive)" })
+        .positional("key", KEY_OR_ALL)
+        .positional("end", END)
         .option("key-encoding", encodingOption("KEY and END"))
         .epilogue(
           "Streams whose names are in the range are included. An import assigns new revisions and versions, and " +

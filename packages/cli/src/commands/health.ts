@@ -4,18 +4,16 @@ import type { Chosen, Context, ExitCode, Heading } from "@raftkv/base/command";
 import { CliError, EXIT } from "@raftkv/base/command";
 import { judgeNode } from "../connect/node-health.js";
 import type { Health } from "../connect/node-health.js";
-import { parseDuration } from "../input/duration.js";
-import { findEndpoints, namedCluster, stoppedHint } from "../connect/endpoints.js";
+import { namedCluster, stoppedHint } from "../connect/endpoints.js";
 import { requireAccess, requireOneCluster, readNodeRows } from "../connect/node-table.js";
 import type { NodeRow } from "../connect/node-table.js";
 import { throughOf, warningsOf } from "../connect/node-warnings.js";
 import { requireOneProcess } from "../connect/one-process.js";
 import { sayJson, sayTable } from "../output/output.js";
-import { findLogin } from "../connect/login.js";
 import { markSetupFounded } from "../setup/keep-current.js";
-import { findTls } from "../connect/tls-options.js";
-import { clusterOptions } from "../input/shared-options.js";
+import { clusterOptions, flagOption } from "../input/shared-options.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
+import { nodeAccess } from "../connect/node-access.js";
 
 /** Returns a line for each node that could be asked only through another one. */
 function detours(nodes: readonly NodeRow[]): string[] {
@@ -45,14 +43,12 @@ async function run(
   context: Context,
   argv: ClusterOptions & { readonly ignoreBackup: boolean },
 ): Promise<ExitCode> {
-  const timeoutMs = parseDuration("--timeout", argv.timeout);
-  const endpoints = findEndpoints(argv.endpoints, context.env, context.cwd);
   const wanted = namedCluster(argv, context.env);
-  const tls = findTls(argv, context);
-  const access = { timeoutMs, tls, login: await findLogin(argv, context) };
+  const { access, endpoints } = await nodeAccess(context, argv);
+
   const nodes = await readNodeRows(endpoints, access);
   requireAccess(nodes.filter(({ denial }) => denial === "LOGIN_FAILED"));
-  const reports = await Promise.all(nodes.map((node) => judgeNode(node, { timeoutMs, tls })));
+  const reports = await Promise.all(nodes.map((node) => judgeNode(node, { ...access, login: null })));
   const rows = reports.map(({ health }) => health);
 
   if (argv.json) sayJson(context, rows);
@@ -87,11 +83,7 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
     heading.describe,
     (command) =>
       clusterOptions(command, "how long to wait for each node")
-        .option("ignore-backup", {
-          type: "boolean",
-          default: false,
-          describe: "judge only the members, as between two restarts",
-        })
+        .option("ignore-backup", flagOption("judge only the members, as between two restarts"))
         .epilogue(
           'Exits with 0 if every member is in order, with 3 if no node answers, and otherwise fails and says why. "Why health fails" in docs/troubleshoot.md lists all reasons.',
         )

@@ -1,9 +1,8 @@
 import type { Argv } from "yargs";
 import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
-import { EXIT } from "@raftkv/base/command";
 import { withClient } from "../connect/cluster-request.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
-import { say, sayJson } from "../output/output.js";
+import { sayDone } from "../output/output.js";
 import { clusterOptions, textOption } from "../input/shared-options.js";
 
 async function transfer(
@@ -14,9 +13,7 @@ async function transfer(
   const leader = await withClient(context, argv, (client, timeoutMs) =>
     client.members.transferLeadership({ timeoutMs, ...(to === undefined ? {} : { to }) }),
   );
-  if (argv.json) sayJson(context, leader);
-  else say(context, `${leader.name} leads, in term ${leader.term}`);
-  return EXIT.done;
+  return sayDone(context, argv.json, `${leader.name} leads, in term ${leader.term}`, leader);
 }
 
 export function register(parser: Argv, chosen: Chosen): Argv {

@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import { RaftKvError } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import type { Argv } from "yargs";
@@ -11,7 +12,13 @@ import { parseDuration } from "../input/duration.js";
 import { lineOf } from "../input/key-value-text.js";
 import { leaseId } from "../input/numbers.js";
 import { bytesFields, say, sayJson, sayTable } from "../output/output.js";
-import { clusterOptions, encodingOption, flagOption, textOption } from "../input/shared-options.js";
+import {
+  clusterOptions,
+  encodingOption,
+  flagOption,
+  requiredOperand,
+  textOption,
+} from "../input/shared-options.js";
 
 type LeaseInfo = Awaited<ReturnType<Client["leases"]>>[number];
 
@@ -19,11 +26,7 @@ interface LeaseArguments extends ClusterOptions {
   readonly id: string;
 }
 
-const ID = {
-  type: "string",
-  demandOption: true,
-  describe: "the lease id that `lease grant` printed",
-} as const;
+const ID = requiredOperand("the lease id that `lease grant` printed");
 
 /** This many revocations are in flight at once. Other clients' writes wait behind them. */
 const REVOKES_AT_ONCE = 128;
@@ -110,9 +113,8 @@ async function keepAlive(
     if (argv.once) lease.stop();
     else {
       // The client renews the lease in the background. This wait ends only if the lease is lost.
-      await new Promise((_, reject) => {
-        lease.signal.addEventListener("abort", () => reject(lease.signal.reason as Error));
-      });
+      await once(lease.signal, "abort");
+      lease.signal.throwIfAborted();
     }
   });
   return EXIT.done;
@@ -159,11 +161,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       "create a lease and print its id",
       (command) =>
         clusterOptions(command)
-          .positional("ttl", {
-            type: "string",
-            demandOption: true,
-            describe: "how long the lease lasts without renewal: 30s, 5m",
-          })
+          .positional("ttl", requiredOperand("how long the lease lasts without renewal: 30s, 5m"))
           .example("$0 lease grant 30s", "prints the lease id")
           .example(
             "LEASE=$($0 lease grant 30s); $0 kv put me here --lease $LEASE",

@@ -3,7 +3,7 @@ import type { Argv } from "yargs";
 import { untilSignalled } from "@raftkv/launcher";
 import type { Chosen, Context, Heading } from "@raftkv/base/command";
 import { CliError, EXIT, usageError } from "@raftkv/base/command";
-import { textArgument } from "../input/byte-text.js";
+import { nonEmptyText, textArgument } from "../input/byte-text.js";
 import { withClient } from "../connect/cluster-request.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
 import { parseDuration } from "../input/duration.js";
@@ -11,7 +11,14 @@ import { Reservation, keepRemovingOverdue, removeOverdue } from "../lock/at-leas
 import { wholeNumber } from "../input/numbers.js";
 import { marginOf, marginOption } from "../lock/margin.js";
 import { runHolding } from "../lock/run-holding.js";
-import { clusterOptions, flagOption, textOption, timeoutOption } from "../input/shared-options.js";
+import {
+  clusterOptions,
+  flagOption,
+  optionWithDefault,
+  requiredOperand,
+  textOption,
+  timeoutOption,
+} from "../input/shared-options.js";
 
 interface LockArguments extends ClusterOptions {
   readonly name: string;
@@ -35,8 +42,7 @@ function skipCodeOf({ noWait, skipCode, wait }: LockArguments): number | null {
 }
 
 async function run(context: Context, argv: LockArguments, afterDashes: readonly string[]): Promise<number> {
-  const name = textArgument("NAME", argv.name);
-  if (name === "") throw usageError("NAME is empty");
+  const name = nonEmptyText("NAME", argv.name);
   if (afterDashes.length === 0) throw usageError("COMMAND is missing: raftkv lock NAME -- COMMAND…");
   const command = afterDashes.map((word, index) => textArgument(`word ${index + 1} of COMMAND`, word));
   const ttlSeconds = parseDuration("--ttl", argv.ttl) / 1000;
@@ -111,14 +117,14 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
     (command) =>
       clusterOptions(command, "how long to try to connect; see --wait")
         .usage("$0 lock <name> -- COMMAND…\n\nRuns a command while holding a lock.")
-        .positional("name", { type: "string", demandOption: true, describe: "the name of the lock" })
-        .option("holders", {
-          type: "string",
-          requiresArg: true,
-          default: "1",
-          describe:
+        .positional("name", requiredOperand("the name of the lock"))
+        .option(
+          "holders",
+          optionWithDefault(
             "how many may hold the lock at once: a number, or Infinity for a reader; not with --at-least",
-        })
+            "1",
+          ),
+        )
         .option("wait", textOption("how long to wait for the lock: 500ms, 5s, 1m", "no limit"))
         .option("no-wait", flagOption("exit immediately with 5 (LOCK_HELD) if the lock is taken"))
         .option("skip-code", textOption("exit silently with this code if the lock stays taken", "none"))

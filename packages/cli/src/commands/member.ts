@@ -11,13 +11,19 @@ import { startLine } from "./member-start.js";
 import { say, sayJson, sayTable } from "../output/output.js";
 import { keepSetupCurrent } from "../setup/keep-current.js";
 import { findTls } from "../connect/tls-options.js";
-import { clusterOptions, flagOption, textOption } from "../input/shared-options.js";
+import {
+  clusterOptions,
+  consistencyOption,
+  flagOption,
+  requiredOperand,
+  textOption,
+} from "../input/shared-options.js";
 
 interface MemberArguments extends ClusterOptions {
   readonly name: string;
 }
 
-const NAME = { type: "string", demandOption: true, describe: "the member's name" } as const;
+const NAME = requiredOperand("the member's name");
 const force = () => flagOption("proceed even if too few of the resulting voters are alive");
 const peer = () =>
   ({
@@ -164,12 +170,10 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       "list the members with their roles, addresses and lag",
       (command) =>
         clusterOptions(command)
-          .option("consistency", {
-            choices: ["linearizable", "serializable"] as const,
-            requiresArg: true,
-            default: "linearizable" as const,
-            describe: "linearizable asks the leader; serializable works without a majority",
-          })
+          .option(
+            "consistency",
+            consistencyOption("linearizable asks the leader; serializable works without a majority"),
+          )
           .example("$0 member list", "one row per member"),
       chosen.runs(list),
     )

@@ -1,6 +1,6 @@
 import type { Argv } from "yargs";
 import type { Chosen } from "@raftkv/base/command";
-import { clusterOptions, flagOption, textOption } from "../input/shared-options.js";
+import { clusterOptions, flagOption, requiredOperand, textOption } from "../input/shared-options.js";
 import { add, pause, promote, purge, remove, resume, retry, unschedule } from "./queue/change.js";
 import { JOB_STATES, get, jobs, list, show, status } from "./queue/look.js";
 
@@ -11,15 +11,9 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       textOption("the prefix that the program passes to client.namespace", "none"),
     );
   const withName = (command: Argv) =>
-    commonOptions(
-      command.positional("name", { type: "string", demandOption: true, describe: "the queue's name" }),
-    );
+    commonOptions(command.positional("name", requiredOperand("the queue's name")));
   const withId = (command: Argv) =>
-    withName(command).positional("id", {
-      type: "string",
-      demandOption: true,
-      describe: "the id that `queue jobs` prints",
-    });
+    withName(command).positional("id", requiredOperand("the id that `queue jobs` prints"));
   return parser
     .usage("$0 queue <command>\n\nA queue holds jobs for the workers that programs start with queue.work().")
     .command(
@@ -122,11 +116,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       "end a schedule that a program has declared",
       (command) =>
         withName(command)
-          .positional("schedule", {
-            type: "string",
-            demandOption: true,
-            describe: "the name that `queue status` prints",
-          })
+          .positional("schedule", requiredOperand("the name that `queue status` prints"))
           .example("$0 queue unschedule mail digest", "the jobs that it has added stay"),
       chosen.runs(unschedule),
     )
@@ -146,7 +136,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       "bring back the jobs that a purge has removed",
       (command) =>
         withName(command)
-          .positional("from", { type: "string", demandOption: true, describe: "the purge's first revision" })
+          .positional("from", requiredOperand("the purge's first revision"))
           .positional("to", { type: "string", describe: "its last revision" })
           .example("$0 queue unpurge mail 8812 8815", "as the purge has printed it"),
       chosen.runs(async (context, argv) => (await import("./queue/unpurge.js")).unpurge(context, argv)),

@@ -9,8 +9,8 @@ import type { ClusterOptions } from "../connect/cluster-request.js";
 import { argumentBytes, shownBytes, textArgument } from "../input/byte-text.js";
 import type { Encoding } from "../input/byte-text.js";
 import { wholeNumber } from "../input/numbers.js";
-import { clusterOptions, encodingOption, textOption } from "../input/shared-options.js";
-import { bytesFields, say, sayJson, sayTable } from "../output/output.js";
+import { clusterOptions, encodingOption, requiredOperand, textOption } from "../input/shared-options.js";
+import { bytesFields, say, sayDone, sayJson, sayTable } from "../output/output.js";
 import { shownSize } from "../top/view.js";
 
 type ListArguments = ClusterOptions & { readonly keyEncoding: Encoding };
@@ -101,9 +101,7 @@ async function remove(context: Context, argv: TargetArguments): Promise<ExitCode
   const existed = await withClient(context, argv, (client, timeoutMs) =>
     client.quotas.remove(target, { timeoutMs }),
   );
-  if (argv.json) sayJson(context, { existed });
-  else say(context, existed ? "removed" : `that ${argv.kind} has no quota`);
-  return EXIT.done;
+  return sayDone(context, argv.json, existed ? "removed" : `that ${argv.kind} has no quota`, { existed });
 }
 
 async function list(context: Context, argv: ListArguments): Promise<ExitCode> {
@@ -121,7 +119,7 @@ function targetOptions(command: Argv) {
       demandOption: true,
       describe: "what the quota is for",
     })
-    .positional("name", { type: "string", demandOption: true, describe: "the user's name, or the prefix" })
+    .positional("name", requiredOperand("the user's name, or the prefix"))
     .option("key-encoding", encodingOption("prefixes"));
 }
 

@@ -9,9 +9,9 @@ import { EXIT, usageError } from "@raftkv/base/command";
 import { RETRY_MS, pause, warningOnce } from "../config/follow.js";
 import { withClient } from "../connect/cluster-request.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
-import { textArgument } from "../input/byte-text.js";
+import { nonEmptyText, textArgument } from "../input/byte-text.js";
 import { parseDuration } from "../input/duration.js";
-import { clusterOptions, textOption, timeoutOption } from "../input/shared-options.js";
+import { clusterOptions, requiredOperand, textOption, timeoutOption } from "../input/shared-options.js";
 import { wholeNumber } from "../input/numbers.js";
 import { findEndpoints, namedCluster } from "../connect/endpoints.js";
 import { checkOf, tolerating } from "../connect/url-check.js";
@@ -65,8 +65,7 @@ async function run(
   argv: RegisterArguments,
   afterDashes: readonly string[],
 ): Promise<number> {
-  const key = textArgument("KEY", argv.key);
-  if (key === "") throw usageError("KEY is empty");
+  const key = nonEmptyText("KEY", argv.key);
   const value = textArgument("VALUE", argv.value);
   const command = afterDashes.map((word, index) => textArgument(`word ${index + 1} of COMMAND`, word));
   const ttlSeconds = parseDuration("--ttl", argv.ttl) / 1000;
@@ -160,12 +159,8 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
     (command) =>
       clusterOptions(command, "how long to try to connect; later outages are waited out")
         .usage("$0 register <key> <value> [-- COMMAND…]\n\nKeeps a key present while a program is alive.")
-        .positional("key", { type: "string", demandOption: true, describe: "this instance's own key" })
-        .positional("value", {
-          type: "string",
-          demandOption: true,
-          describe: "its value, such as an address",
-        })
+        .positional("key", requiredOperand("this instance's own key"))
+        .positional("value", requiredOperand("its value, such as an address"))
         .option(
           "check",
           textOption("withdraw the key while this http://, https:// or tcp:// URL fails", "none"),

@@ -20,7 +20,13 @@ import type { ClusterOptions } from "../connect/cluster-request.js";
 import { findEndpoints } from "../connect/endpoints.js";
 import { readNodeRows } from "../connect/node-table.js";
 import { findTls } from "../connect/tls-options.js";
-import { clusterOptions, flagOption, jsonOption, textOption } from "../input/shared-options.js";
+import {
+  clusterOptions,
+  flagOption,
+  jsonOption,
+  optionWithDefault,
+  textOption,
+} from "../input/shared-options.js";
 import { findKeyFile } from "../input/backup-key.js";
 import { holdsBackup } from "../input/backup-source.js";
 import { fileArgument } from "../input/directory-argument.js";
@@ -337,7 +343,7 @@ async function refresh(context: Context, argv: ClusterOptions & { readonly dir: 
   return EXIT.done;
 }
 
-const dirOption = { ...textOption("the directory for the CA and the folders"), default: "raftkv-setup" };
+const dirOption = optionWithDefault("the directory for the CA and the folders", "raftkv-setup");
 
 /** @param commandWords how many words of `argv._` name the command: 1 for `setup`, and 2 for a subcommand. */
 async function parseRequest(context: Context, argv: Arguments, commandWords: number): Promise<SetupRequest> {
@@ -386,7 +392,7 @@ function setupOptions<T>(parser: Argv<T>, usage: string) {
     .strict(false)
     .strictOptions()
     .option("dir", dirOption)
-    .option("valid-for", { ...textOption("the lifetime of the certificates, up to 3650d"), default: "365d" })
+    .option("valid-for", optionWithDefault("the lifetime of the certificates, up to 3650d", "365d"))
     .option("json", jsonOption);
 }
 

@@ -1,9 +1,11 @@
 import type { Argv } from "yargs";
 import type { Chosen } from "@raftkv/base/command";
 import {
+  consistencyOption,
   endpointOptions,
   flagOption,
   jsonOption,
+  requiredOperand,
   textOption,
   timeoutOption,
 } from "../input/shared-options.js";
@@ -12,11 +14,7 @@ import { restore } from "./snapshot/restore.js";
 import { restoreOptions } from "./snapshot/restore-options.js";
 import { save } from "./snapshot/save.js";
 
-const fileOption = {
-  type: "string",
-  demandOption: true,
-  describe: "a saved snapshot, plain or in gzip; - for standard input",
-} as const;
+const fileOption = requiredOperand("a saved snapshot, plain or in gzip; - for standard input");
 
 export function register(parser: Argv, chosen: Chosen): Argv {
   return parser
@@ -34,12 +32,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
             "timeout",
             timeoutOption("5s", "how long to wait for a node to respond or to send more data"),
           )
-          .option("consistency", {
-            choices: ["linearizable", "serializable"] as const,
-            requiresArg: true,
-            default: "linearizable",
-            describe: "serializable works without a majority but may be stale",
-          })
+          .option("consistency", consistencyOption("serializable works without a majority but may be stale"))
           .option("force", flagOption("overwrite an existing file"))
           .option("json", jsonOption)
           .epilogue(

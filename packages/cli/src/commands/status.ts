@@ -1,17 +1,15 @@
 import type { Argv } from "yargs";
 import type { Chosen, Context, ExitCode, Heading } from "@raftkv/base/command";
 import { CliError, EXIT } from "@raftkv/base/command";
-import { parseDuration } from "../input/duration.js";
-import { findEndpoints, namedCluster, stoppedHint } from "../connect/endpoints.js";
+import { namedCluster, stoppedHint } from "../connect/endpoints.js";
 import { requireAccess, requireOneCluster, readNodeRows } from "../connect/node-table.js";
 import type { NodeRow } from "../connect/node-table.js";
 import { backupLines, warningsOf } from "../connect/node-warnings.js";
 import { requireOneProcess } from "../connect/one-process.js";
 import { fitsTerminal, sayColumns, sayJson, sayTable } from "../output/output.js";
 import type { Cell } from "../output/output.js";
-import { findLogin } from "../connect/login.js";
-import { findTls } from "../connect/tls-options.js";
 import { endpointOptions, flagOption, jsonOption, timeoutOption } from "../input/shared-options.js";
+import { nodeAccess } from "../connect/node-access.js";
 
 const HEADS = ["name", "client", "role", "term", "commit", "applied", "revision", "hash"];
 const HASH_DIGITS = 16;
@@ -100,12 +98,9 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
         .example("$0 status --endpoints 127.0.0.1:7401", "one address is enough to see every member")
         .example("$0 status --json", "an array with one object per node"),
     chosen.runs(async (context, argv): Promise<ExitCode> => {
-      const timeoutMs = parseDuration("--timeout", argv.timeout);
-      const endpoints = findEndpoints(argv.endpoints, context.env, context.cwd);
       const wanted = namedCluster(argv, context.env);
-      const tls = findTls(argv, context);
-      const login = await findLogin(argv, context);
-      const rows = await readNodeRows(endpoints, { timeoutMs, hash: argv.hash || "quick", tls, login });
+      const { access, endpoints } = await nodeAccess(context, argv);
+      const rows = await readNodeRows(endpoints, { ...access, hash: argv.hash || "quick" });
       requireAccess(rows);
       if (argv.json) sayJson(context, rows.map(json));
       else {
@@ -115,7 +110,7 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
         for (const line of [...backupLines(rows), ...warningsOf(rows)]) context.err.write(`${line}\n`);
       }
       requireOneCluster(rows, wanted);
-      await requireOneProcess(rows, { timeoutMs, tls, login });
+      await requireOneProcess(rows, access);
       if (rows.some((row) => row.reachable)) return EXIT.done;
       const hint = stoppedHint(argv.endpoints, context.env, context.cwd);
       const message = `no node answers${hint === null ? "" : `; ${hint}`}`;

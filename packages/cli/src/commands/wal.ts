@@ -4,11 +4,12 @@ import { formatSize } from "@raftkv/base";
 import type { InspectedRecord, Inspection } from "@raftkv/node";
 import type { Argv } from "yargs";
 import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
-import { CliError, EXIT, usageError } from "@raftkv/base/command";
+import { CliError, EXIT, counted, usageError } from "@raftkv/base/command";
 import { directoryArgument } from "../input/directory-argument.js";
 import { ProgressBar } from "../output/progress-bar.js";
 import { say, sayChunk, sayJson } from "../output/output.js";
-import { jsonOption } from "../input/shared-options.js";
+import { jsonOption, requiredOperand, textOption } from "../input/shared-options.js";
+import { wholeNumber } from "../input/numbers.js";
 
 /** The errors that mean a damaged or externally modified log. They exit with code 1, a negative answer. */
 const DAMAGE_CODES = new Set(["WAL_CORRUPT", "WAL_EPOCH"]);
@@ -81,13 +82,10 @@ async function read(context: Context, { dir, from, onRecords }: Reading): Promis
   }
 }
 
-const counted = (count: number, singular: string, plural: string): string =>
-  `${count} ${count === 1 ? singular : plural}`;
-
 function verdict(inspection: Inspection): string[] {
   const { bytes, batches, entries, groups, lastPosition, segments, tornTail } = inspection;
   const lines = [
-    `clean: ${counted(segments, "segment", "segments")}, ${bytes} bytes, ${counted(batches, "batch", "batches")}, ` +
+    `clean: ${counted(segments, "segment")}, ${bytes} bytes, ${counted(batches, "batch", "batches")}, ` +
       `${counted(entries, "entry", "entries")}, last position ${lastPosition}`,
   ];
   for (const { baseIndex, group, lastIndex, term } of groups) {
@@ -136,17 +134,7 @@ async function dump(context: Context, dir: string, from: number, json: boolean):
   return EXIT.done;
 }
 
-function position(text: string): number {
-  const value = Number(text);
-  if (/^\d+$/.test(text) && Number.isSafeInteger(value) && value >= 1) return value;
-  throw usageError(`--from is "${text}", but must be a position: a whole number of at least 1`);
-}
-
-const dirOption = {
-  type: "string",
-  demandOption: true,
-  describe: "a node's data directory, or its wal directory",
-} as const;
+const dirOption = requiredOperand("a node's data directory, or its wal directory");
 const READ_ONLY_NOTE =
   "It only reads and takes no lock, so it can run while the node does, and shows the log as of one moment.";
 
@@ -177,11 +165,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       (command) =>
         command
           .positional("dir", dirOption)
-          .option("from", {
-            type: "string",
-            requiresArg: true,
-            describe: "the first position to show (the whole log is still read)",
-          })
+          .option("from", textOption("the first position to show (the whole log is still read)"))
           .option("json", {
             ...jsonOption,
             describe: "print records and errors as JSON, one object per line",
@@ -193,7 +177,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
           )
           .example("$0 wal dump .raftkv/n1/wal --json", "the same as JSON"),
       chosen.runs((context, argv) =>
-        dump(context, argv.dir, argv.from === undefined ? 0 : position(argv.from), argv.json),
+        dump(context, argv.dir, argv.from === undefined ? 0 : wholeNumber("--from", argv.from, 1), argv.json),
       ),
     )
     .demandCommand(1, "wal needs a command: verify or dump");

@@ -2,13 +2,11 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { Context } from "@raftkv/base/command";
 import { CliError, EXIT } from "@raftkv/base/command";
 import { httpRequest, probeReason } from "@raftkv/launcher";
-import { parseDuration } from "../input/duration.js";
 import type { ClusterOptions } from "./cluster-request.js";
-import { findEndpoints, namedCluster } from "./endpoints.js";
-import { findLogin } from "./login.js";
+import { namedCluster } from "./endpoints.js";
 import { readNodeRows, requireAccess, requireOneCluster } from "./node-table.js";
 import type { NodeRow } from "./node-table.js";
-import { findTls } from "./tls-options.js";
+import { nodeAccess } from "./node-access.js";
 
 const ASK_AGAIN_MS = 100;
 
@@ -27,9 +25,8 @@ export async function postToLeader<Answer>(
   argv: ClusterOptions,
   { isDone, onRows, otherwise, path }: LeaderPost<Answer>,
 ): Promise<Answer> {
-  const timeoutMs = parseDuration("--timeout", argv.timeout);
-  const endpoints = findEndpoints(argv.endpoints, context.env, context.cwd);
-  const access = { timeoutMs, tls: findTls(argv, context), login: await findLogin(argv, context) };
+  const { access, endpoints } = await nodeAccess(context, argv);
+  const { timeoutMs } = access;
   let why = "there is no leader";
   for (const endMs = performance.now() + timeoutMs; performance.now() < endMs; await pause(ASK_AGAIN_MS)) {
     // A member that never answers must leave time to repeat the request.

@@ -1,34 +1,22 @@
+import { prefixRange, rangeContains } from "@raftkv/base";
+import type { KeyRange } from "@raftkv/base";
 import type { Client, KeyValue, Range, RangeOptions, RangeResult, StreamInfo } from "@raftkv/client";
 
 // A stream stores its records in "chunk" keys, made of the stream's name, a zero byte and a number. The helpers in this
 // file leave those keys out of listings and counts.
 
-/** The keys in [start, end). A null end means that the range is unbounded. */
-export interface Span {
-  readonly start: Uint8Array;
-  readonly end: Uint8Array | null;
-}
-
 const COUNTS_AT_ONCE = 64;
 
-export function spanOf(keys: Range<Uint8Array>): Span {
-  if (!("prefix" in keys)) return { start: keys.start, end: (keys.end as Uint8Array | undefined) ?? null };
-  // A prefix's range ends at its last byte plus one. Trailing 0xff bytes cannot be raised, so they are dropped.
-  const last = keys.prefix.findLastIndex((byte) => byte !== 0xff);
-  const end =
-    last < 0 ? null : Buffer.concat([keys.prefix.subarray(0, last), Buffer.of((keys.prefix[last] ?? 0) + 1)]);
-  return { start: keys.prefix, end };
+export function spanOf(keys: Range<Uint8Array>): KeyRange {
+  if ("prefix" in keys) return prefixRange(keys.prefix);
+  return { start: keys.start, end: (keys.end as Uint8Array | undefined) ?? null };
 }
 
 export function chunksOf(name: Uint8Array): { readonly start: Buffer; readonly end: Buffer } {
   return { start: Buffer.concat([name, Buffer.of(0)]), end: Buffer.concat([name, Buffer.of(1)]) };
 }
 
-export function isIn({ start, end }: Span, key: Uint8Array): boolean {
-  return Buffer.compare(key, start) >= 0 && (end === null || Buffer.compare(key, end) < 0);
-}
-
-export function overlap(one: Span, other: Span): Span | null {
+export function overlap(one: KeyRange, other: KeyRange): KeyRange | null {
   const start = Buffer.compare(one.start, other.start) > 0 ? one.start : other.start;
   const end =
     one.end === null || (other.end !== null && Buffer.compare(other.end, one.end) < 0) ? other.end : one.end;
@@ -40,15 +28,15 @@ type Reading = Pick<RangeOptions, "consistency" | "timeoutMs">;
 /** Returns the streams whose names are in the span, sorted by name. */
 export async function streamsIn(
   client: Client,
-  span: Span,
+  span: KeyRange,
   options: Reading,
 ): Promise<StreamInfo<Uint8Array>[]> {
   const streams: StreamInfo<Uint8Array>[] = [];
-  // `after` is exclusive, so the listing begins at a shorter name, and `isIn` drops the names before the span.
+  // `after` is exclusive, so the listing begins at a shorter name, and `rangeContains` drops the names before the span.
   const after = span.start.length > 1 ? { after: span.start.subarray(0, -1) } : {};
   for await (const info of client.streams({ prefix: new Uint8Array(0) }, { ...options, ...after })) {
     if (span.end !== null && Buffer.compare(info.name, span.end) >= 0) break;
-    if (isIn(span, info.name)) streams.push(info);
+    if (rangeContains(span, info.name)) streams.push(info);
   }
   return streams;
 }
@@ -56,7 +44,7 @@ export async function streamsIn(
 /** Counts the keys in a span at one revision, excluding the chunks of `streams`. */
 export async function countOrdinary(
   client: Client,
-  span: Span,
+  span: KeyRange,
   streams: readonly StreamInfo<Uint8Array>[],
   options: Reading & { readonly revision: number },
 ): Promise<number> {
@@ -79,7 +67,7 @@ export async function countOrdinary(
  */
 export async function* ordinaryPages(
   client: Client,
-  span: Span,
+  span: KeyRange,
   streams: readonly StreamInfo<Uint8Array>[],
   options: RangeOptions,
 ): AsyncGenerator<RangeResult<Uint8Array>, void, undefined> {
@@ -91,9 +79,9 @@ export async function* ordinaryPages(
   };
   let keysLeft = options.limit || Infinity;
   let revision = options.revision ?? 0;
-  let nextSpan: Span | null = span;
+  let nextSpan: KeyRange | null = span;
   while (nextSpan !== null) {
-    const currentSpan: Span = nextSpan;
+    const currentSpan: KeyRange = nextSpan;
     nextSpan = null;
     const readOptions: RangeOptions = { ...options, limit: 0, revision };
     for await (const page of client.rangePages<Uint8Array>(currentSpan, readOptions)) {
@@ -114,7 +102,7 @@ export async function* ordinaryPages(
 }
 
 /** Returns the part of `span` that follows a stream's chunks in the order of reading, or null if there is none. */
-function spanBeyond(stream: Uint8Array, span: Span, order: RangeOptions["order"]): Span | null {
+function spanBeyond(stream: Uint8Array, span: KeyRange, order: RangeOptions["order"]): KeyRange | null {
   const chunks = chunksOf(stream);
   if (order === "descending") return overlap(span, { start: span.start, end: chunks.start });
   return overlap(span, { start: chunks.end, end: null });

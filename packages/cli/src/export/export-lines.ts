@@ -1,6 +1,6 @@
+import type { KeyRange } from "@raftkv/base";
 import { recordsOfKey, streamOfKey } from "@raftkv/client";
 import { chunksOf, nameOf } from "./chunks.js";
-import type { Span } from "./chunks.js";
 import { endLine, entryLine, headLine } from "./export-format.js";
 import type { ExportSource, SourceKey, SourceStream } from "./export-source.js";
 import { recordLine, streamLine } from "./stream-lines.js";
@@ -23,7 +23,7 @@ export class ExportLines {
   }
 
   /** Yields the export one page at a time. */
-  async *pages(span: Span): AsyncGenerator<string, void, undefined> {
+  async *pages(span: KeyRange): AsyncGenerator<string, void, undefined> {
     const { hasLifetimes, keys, revision, streams } = this.#source;
     for (const info of streams) this.#streams.set(nameOf(info.name), { info, isBegun: false });
     this.total = streams.reduce((sum, { first, next }) => sum + next - first, keys);
@@ -61,7 +61,7 @@ export class ExportLines {
   }
 
   /** Reads a span page by page. `skipTo` may name a later key to go on at, given the last key of a page. */
-  async *#read(span: Span, skipTo: (last: Buffer) => Buffer | null) {
+  async *#read(span: KeyRange, skipTo: (last: Buffer) => Buffer | null) {
     let { start } = span;
     while (span.end === null || Buffer.compare(start, span.end) < 0) {
       const page = await this.#source.page({ start, end: span.end });

@@ -1,8 +1,9 @@
 // An export reads either a running cluster or a snapshot's store.
+import { rangeContains } from "@raftkv/base";
+import type { KeyRange } from "@raftkv/base";
 import type { Client, KeyValue, StreamInfo } from "@raftkv/client";
 import type { Replay } from "@raftkv/node";
-import { chunksOf, countOrdinary, isIn, overlap, streamsIn } from "./chunks.js";
-import type { Span } from "./chunks.js";
+import { chunksOf, countOrdinary, overlap, streamsIn } from "./chunks.js";
 import { Lifetimes } from "./lifetimes.js";
 
 const PAGE_KEYS = 1000;
@@ -34,13 +35,13 @@ export interface ExportSource {
   /** Returns the key's remaining lifetime, or 0 if it does not expire. */
   remainingMs(kv: SourceKey): number;
   /** Reads the first keys of a part of the span, or of the streams' chunks. */
-  page(span: Span): Promise<{ readonly entries: readonly SourceKey[]; readonly more: boolean } | void>;
+  page(span: KeyRange): Promise<{ readonly entries: readonly SourceKey[]; readonly more: boolean } | void>;
 }
 
 /** @param asked the revision to export, or 0 for the current one. */
 export async function clusterSource(
   client: Client,
-  span: Span,
+  span: KeyRange,
   how: { readonly asked: number; readonly timeoutMs: number; readonly warn: (text: string) => void },
 ): Promise<ExportSource> {
   const { timeoutMs } = how;
@@ -64,13 +65,13 @@ export async function clusterSource(
  * Exports from `replay`, a temporary store and state machine into which the snapshot has been loaded. Keys get the
  * lifetimes that they had left when the snapshot was taken.
  */
-export async function snapshotSource(replay: Replay, span: Span): Promise<ExportSource> {
+export async function snapshotSource(replay: Replay, span: KeyRange): Promise<ExportSource> {
   const { machine, store } = replay;
-  const count = async (range: Span | null): Promise<number> =>
+  const count = async (range: KeyRange | null): Promise<number> =>
     range === null ? 0 : ((await store.range({ range, countOnly: true })).count ?? 0);
   const streams = machine.streams
     .list({ prefix: Buffer.alloc(0), after: null, limit: Infinity })
-    .streams.filter(({ name }) => isIn(span, name))
+    .streams.filter(({ name }) => rangeContains(span, name))
     .map((info) => ({ ...info, fence: Buffer.from(info.fence).toString() || null }));
   let keys = await count(span);
   for (const { name } of streams) keys -= await count(overlap(span, chunksOf(name)));

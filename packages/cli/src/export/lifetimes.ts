@@ -1,8 +1,9 @@
+import { rangeContains } from "@raftkv/base";
+import type { KeyRange } from "@raftkv/base";
 import type { Client, ExpiringKey, KeyValue } from "@raftkv/client";
 import { expiringKeysAt } from "@raftkv/client/internal";
 import { counted } from "@raftkv/base/command";
-import { isIn, nameOf } from "./chunks.js";
-import type { Span } from "./chunks.js";
+import { nameOf } from "./chunks.js";
 
 /** As a revision to read at, 0 means the current one. */
 const CURRENT = 0;
@@ -43,7 +44,7 @@ export class Lifetimes {
   /** @param asked the revision to export, or 0 for the current one. */
   static async read(
     client: Client,
-    span: Span,
+    span: KeyRange,
     { asked, timeoutMs, warn }: { asked: number; timeoutMs: number; warn: (text: string) => void },
   ): Promise<Lifetimes> {
     if (asked !== CURRENT) {
@@ -88,10 +89,10 @@ export class Lifetimes {
   }
 }
 
-async function listingOf(keys: AsyncIterable<ExpiringKey>, span: Span): Promise<Listing> {
+async function listingOf(keys: AsyncIterable<ExpiringKey>, span: KeyRange): Promise<Listing> {
   const listing = new Map<string, number>();
   for await (const { key, remainingMs } of keys)
-    if (isIn(span, key)) listing.set(nameOf(key), Math.max(OVERDUE_MS, remainingMs));
+    if (rangeContains(span, key)) listing.set(nameOf(key), Math.max(OVERDUE_MS, remainingMs));
   return listing;
 }
 

@@ -1,10 +1,10 @@
+import type { KeyRange } from "@raftkv/base";
 import { spanOf } from "./chunks.js";
-import type { Span } from "./chunks.js";
 import { quoted } from "./naming.js";
 
 /** What an export asked for, and whether it found anything. */
 export interface Exported {
-  readonly span: Span;
+  readonly span: KeyRange;
   /** The KEY argument, or null if all keys were exported. */
   readonly key: Buffer | null;
   readonly isSingleKey: boolean;
@@ -21,7 +21,7 @@ const FILE_NAME = /^-$|^\/dev\/|\.(?:jsonl?|ndjson|gz|txt|snap|bak|dump)$/i;
  * @param hasKeys tests whether a range has any key at a revision, where 0 means the latest.
  */
 export async function whatWasMissed(
-  hasKeys: (keys: Span, revision: number) => Promise<boolean>,
+  hasKeys: (keys: KeyRange, revision: number) => Promise<boolean>,
   exported: Exported,
 ): Promise<string | null> {
   const { asked, isEmpty, isSingleKey, key, span } = exported;

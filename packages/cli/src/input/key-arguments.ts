@@ -14,6 +14,14 @@ export interface KeyArguments {
   readonly keyEncoding: Encoding;
 }
 
+export type OptionalKeyArguments = Omit<KeyArguments, "key"> & { readonly key: string | undefined };
+
+export const KEY_OR_ALL = {
+  type: "string",
+  describe: "a key, or the start of a range; omit it for all keys",
+} as const;
+export const END = { type: "string", describe: "the end of the range (exclusive)" } as const;
+
 export function keyRangeOptions<T>(parser: Argv<T>) {
   return parser
     .option("prefix", flagOption("all keys that start with KEY"))
@@ -68,6 +76,14 @@ export function keyRangeOf(given: KeyArguments): Range<Uint8Array> {
   const key = argumentBytes("KEY", given.key, given.keyEncoding);
   // Appending a zero byte gives the next key in byte order.
   return rangeOf(given, key) ?? { start: key, end: Buffer.concat([key, Buffer.of(0)]) };
+}
+
+/** Returns the selected keys, which are all keys if KEY is omitted. */
+export function rangeOrAll(argv: OptionalKeyArguments): Range<Uint8Array> {
+  const { key } = argv;
+  if (key !== undefined) return keyRangeOf({ ...argv, key });
+  if (argv.prefix || argv.fromKey) throw usageError("KEY is missing: --prefix and --from-key require it");
+  return { prefix: Buffer.alloc(0) };
 }
 
 /** Says which range a deletion took, because somebody who names two keys may mean only those. */

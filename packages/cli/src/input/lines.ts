@@ -73,18 +73,8 @@ export async function* linesOf(
 
 /** Yields the input's chunks and closes it afterwards, since an open standard input would keep the process alive. */
 export async function* chunksOf(input: AsyncIterable<unknown>): AsyncGenerator<Buffer, void, undefined> {
-  const chunks: AsyncIterator<unknown> = input[Symbol.asyncIterator]();
   try {
-    for (let chunk = await next(chunks); chunk !== null; chunk = await next(chunks)) yield chunk;
-  } finally {
-    await chunks.return?.();
-  }
-}
-
-async function next(chunks: AsyncIterator<unknown>): Promise<Buffer | null> {
-  try {
-    const { done = false, value } = await chunks.next();
-    return done ? null : Buffer.from(value as Uint8Array);
+    for await (const chunk of input) yield Buffer.from(chunk as Uint8Array);
   } catch (error) {
     if (error instanceof CliError) throw error;
     throw usageError(`the input cannot be read: ${(error as Error).message}`, "BAD_INPUT");

@@ -2,34 +2,15 @@ import type { Argv } from "yargs";
 import { DEFAULT_DIRECTORY } from "@raftkv/launcher";
 import { ENCODINGS } from "./byte-text.js";
 
-export const jsonOption = {
-  type: "boolean",
-  default: false,
-  describe: "print results and errors as JSON",
-} as const;
+export const jsonOption = flagOption("print results and errors as JSON");
 
-export const newDirectoryOption = {
-  type: "string",
-  requiresArg: true,
-  default: DEFAULT_DIRECTORY,
-  describe: "the cluster's directory",
-} as const;
+export const newDirectoryOption = optionWithDefault("the cluster's directory", DEFAULT_DIRECTORY);
 
 /** `--dir` for an existing cluster, which by default is searched for in the working directory and its parents. */
-export const directoryOption = {
-  type: "string",
-  requiresArg: true,
-  describe: "the cluster's directory",
-  defaultDescription: `the nearest ${DEFAULT_DIRECTORY}`,
-} as const;
+export const directoryOption = textOption("the cluster's directory", `the nearest ${DEFAULT_DIRECTORY}`);
 
 export function timeoutOption(value: string, describe: string) {
-  return {
-    type: "string",
-    requiresArg: true,
-    default: value,
-    describe: `${describe}: 500ms, 5s, 1m`,
-  } as const;
+  return optionWithDefault(`${describe}: 500ms, 5s, 1m`, value);
 }
 
 /** Adds the endpoint, TLS and login options. Users type `--tls-key` as `--key`, as in etcdctl (see key-option.ts). */
@@ -68,6 +49,19 @@ export function textOption(describe: string, defaultDescription?: string) {
     describe,
     ...(defaultDescription === undefined ? {} : { defaultDescription }),
   } as const;
+}
+
+export function optionWithDefault(describe: string, value: string) {
+  return { ...textOption(describe), default: value };
+}
+
+export function requiredOperand(describe: string) {
+  return { type: "string", demandOption: true, describe } as const;
+}
+
+export function consistencyOption(describe: string) {
+  const choices = ["linearizable", "serializable"] as const;
+  return { choices, requiresArg: true, default: "linearizable", describe } as const;
 }
 
 export function flagOption(describe: string) {

@@ -1,16 +1,15 @@
 import { usageError } from "@raftkv/base/command";
 import { wholeNumber } from "../input/numbers.js";
+import { optionWithDefault } from "../input/shared-options.js";
 
 /** This duplicates the client's limit, so that checking the command line does not load the client. */
 const MARGIN_PERCENT_MAX = 50;
 
 export function marginOption(what: string) {
-  return {
-    type: "string",
-    requiresArg: true,
-    default: "10",
-    describe: `treat ${what} as lost when this percentage of --ttl remains, 1 to ${MARGIN_PERCENT_MAX}`,
-  } as const;
+  return optionWithDefault(
+    `treat ${what} as lost when this percentage of --ttl remains, 1 to ${MARGIN_PERCENT_MAX}`,
+    "10",
+  );
 }
 
 export function marginOf(escaped: string, percentMax = MARGIN_PERCENT_MAX): number {

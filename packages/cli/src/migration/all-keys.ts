@@ -1,6 +1,6 @@
+import type { KeyRange } from "@raftkv/base";
 import { KV, STATUS, StatusError } from "@raftkv/etcd";
 import type { KeyValue } from "@raftkv/etcd";
-import type { Span } from "../export/chunks.js";
 import { naming, quoted } from "../export/naming.js";
 import type { EtcdRange, Link } from "./link.js";
 
@@ -11,7 +11,7 @@ const FIRST_PAGE_KEYS = 32;
 const PAGE_KEYS_MAX = 1_000;
 const PAGE_BYTES = 8 * 1024 * 1024;
 
-export function rangeOf({ end, start }: Span): EtcdRange {
+export function rangeOf({ end, start }: KeyRange): EtcdRange {
   return { key: start.length === 0 ? ZERO : start, range_end: end ?? ZERO };
 }
 

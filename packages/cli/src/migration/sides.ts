@@ -1,5 +1,6 @@
 // Opens the two sides of an import from etcd or an export to it. Both sides are reached through etcd's API, because
 // only that API can grant a lease with a given id.
+import type { KeyRange } from "@raftkv/base";
 import { StatusError, toId } from "@raftkv/etcd";
 import type { Context } from "@raftkv/base/command";
 import { CliError, EXIT, usageError } from "@raftkv/base/command";
@@ -8,7 +9,6 @@ import type { ClusterOptions } from "../connect/cluster-request.js";
 import { findEndpoints, namedCluster, parseEndpoints, wantedCluster } from "../connect/endpoints.js";
 import { awaitNewPassword, findLogin, latestLogin } from "../connect/login.js";
 import { findTls, latestTls } from "../connect/tls-options.js";
-import type { Span } from "../export/chunks.js";
 import { parseDuration } from "../input/duration.js";
 import { rangeOf } from "./all-keys.js";
 import { Link, RETRY_FOR_MS } from "./link.js";
@@ -20,7 +20,7 @@ interface EtcdArguments extends Record<
   string | undefined
 > {
   readonly way: "from" | "to";
-  readonly span: Span;
+  readonly span: KeyRange;
 }
 
 export interface Sides {

@@ -1,6 +1,7 @@
 import { once } from "node:events";
+import { EXIT } from "@raftkv/base/command";
 import { visible, visibleLines } from "@raftkv/node/visible-text";
-import type { ErrorReport, Output } from "@raftkv/base/command";
+import type { ErrorReport, ExitCode, Output } from "@raftkv/base/command";
 
 export function say(output: Output, line: string): void {
   output.out.write(`${line}\n`);
@@ -8,6 +9,13 @@ export function say(output: Output, line: string): void {
 
 export function sayJson(output: Output, value: unknown): void {
   output.out.write(`${JSON.stringify(value)}\n`);
+}
+
+/** Prints the result of a command that has succeeded: as a line of text, or its facts as JSON. */
+export function sayDone(output: Output, json: boolean, text: string, facts: unknown): ExitCode {
+  if (json) sayJson(output, facts);
+  else say(output, text);
+  return EXIT.done;
 }
 
 export function sayBytes(output: Output, bytes: Uint8Array): void {

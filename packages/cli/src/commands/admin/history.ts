@@ -8,10 +8,8 @@ import { httpRequest, probeReason } from "@raftkv/launcher";
 import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
 import { CliError, EXIT, usageError } from "@raftkv/base/command";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
-import { findEndpoints, namedCluster } from "../../connect/endpoints.js";
-import { findLogin } from "../../connect/login.js";
-import { findTls } from "../../connect/tls-options.js";
-import { longDurationOf, parseDuration } from "../../input/duration.js";
+import { namedCluster } from "../../connect/endpoints.js";
+import { longDurationOf } from "../../input/duration.js";
 import {
   askNodes,
   needsOthers,
@@ -20,8 +18,9 @@ import {
   requireOneCluster,
 } from "../../connect/node-table.js";
 import type { NodeRow } from "../../connect/node-table.js";
-import { say, sayJson } from "../../output/output.js";
+import { sayDone } from "../../output/output.js";
 import { clusterOptions } from "../../input/shared-options.js";
+import { nodeAccess } from "../../connect/node-access.js";
 
 const ASK_AGAIN_MS = 100;
 /** The status of NOT_UPGRADED. A new cluster answers so for a moment, so the request is repeated all the same. */
@@ -35,12 +34,11 @@ interface HistoryOptions extends ClusterOptions {
 async function history(context: Context, argv: HistoryOptions): Promise<ExitCode> {
   const query = argv.limit === undefined ? "" : `?keep=${keepOf(argv.limit)}`;
   const method = argv.limit === undefined ? "GET" : "POST";
-  const timeoutMs = parseDuration("--timeout", argv.timeout);
-  const endpoints = findEndpoints(argv.endpoints, context.env, context.cwd);
-  const access = { timeoutMs, tls: findTls(argv, context), login: await findLogin(argv, context) };
+  const { access, endpoints } = await nodeAccess(context, argv);
+
   let lastReason = "no member with data answers";
   let wasLastAnswerNotUpgraded = false;
-  const deadlineMs = performance.now() + timeoutMs;
+  const deadlineMs = performance.now() + access.timeoutMs;
   while (performance.now() < deadlineMs) {
     const endpointRows = await askNodes(endpoints, access);
     const rows = needsOthers(endpointRows) ? await readNodeRows(endpoints, access) : endpointRows;
@@ -59,9 +57,7 @@ async function history(context: Context, argv: HistoryOptions): Promise<ExitCode
       const { body, status } = answer.value;
       if (status === 200) {
         const found = JSON.parse(body) as HistoryStatus;
-        if (argv.json) sayJson(context, { name, ...found });
-        else say(context, textOf(name ?? endpoint, found));
-        return EXIT.done;
+        return sayDone(context, argv.json, textOf(name ?? endpoint, found), { name, ...found });
       }
       wasLastAnswerNotUpgraded = status === NOT_UPGRADED_STATUS;
       lastReason = probeReason(body) ?? lastReason;

@@ -2,11 +2,11 @@ import { LEASE_MARGIN_PERCENT, LEASE_MARGIN_PERCENT_MAX } from "@raftkv/client/i
 import type { LeaderLeasesStatus } from "@raftkv/client";
 import type { Argv } from "yargs";
 import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
-import { EXIT, usageError } from "@raftkv/base/command";
+import { usageError } from "@raftkv/base/command";
 import { withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
 import { marginOf } from "../../lock/margin.js";
-import { say, sayJson } from "../../output/output.js";
+import { sayDone } from "../../output/output.js";
 import { clusterOptions, textOption } from "../../input/shared-options.js";
 
 interface LeasesOptions extends ClusterOptions {
@@ -31,9 +31,7 @@ async function leases(context: Context, argv: LeasesOptions): Promise<ExitCode> 
         return leaderLeases.show({ timeoutMs });
     }
   });
-  if (argv.json) sayJson(context, jsonOf(now));
-  else say(context, textOf(now));
-  return EXIT.done;
+  return sayDone(context, argv.json, textOf(now), jsonOf(now));
 }
 
 function jsonOf({ remainingMs, settings }: LeaderLeasesStatus) {

@@ -8,7 +8,8 @@ import { directoryArgument } from "../../input/directory-argument.js";
 import { newPassword } from "../../input/password.js";
 import { withNodeErrors } from "../../base/node-errors.js";
 import { clusterOptions, flagOption, jsonOption, textOption } from "../../input/shared-options.js";
-import { newPasswordOption, sayDone, withAuth } from "./options.js";
+import { newPasswordOption, withAuth } from "./options.js";
+import { sayDone } from "../../output/output.js";
 
 interface ResetArguments {
   readonly dataDir: string;

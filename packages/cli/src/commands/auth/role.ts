@@ -1,3 +1,4 @@
+import { isSingleKey, prefixRange } from "@raftkv/base";
 import type { Access, Permission, RoleInfo } from "@raftkv/client";
 import type { Argv } from "yargs";
 import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
@@ -5,12 +6,12 @@ import { EXIT, usageError } from "@raftkv/base/command";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
 import { nonEmptyText, shownBytes } from "../../input/byte-text.js";
 import type { Encoding } from "../../input/byte-text.js";
-import { keyRangeOf, keyRangeOptions, keysOf } from "../../input/key-arguments.js";
+import { END, keyRangeOf, keyRangeOptions, keysOf } from "../../input/key-arguments.js";
 import type { KeyArguments } from "../../input/key-arguments.js";
-import { bytesFields, sayJson, sayTable } from "../../output/output.js";
-import { clusterOptions, encodingOption } from "../../input/shared-options.js";
+import { bytesFields, sayDone, sayJson, sayTable } from "../../output/output.js";
+import { clusterOptions, encodingOption, requiredOperand } from "../../input/shared-options.js";
 import { YES, refuseEmptyStart } from "../kv/options.js";
-import { namedOptions, sayDone, withAuth } from "./options.js";
+import { namedOptions, withAuth } from "./options.js";
 
 const ACCESSES: readonly Access[] = ["read", "write", "readwrite", "append"];
 
@@ -20,8 +21,8 @@ interface RoleArguments extends ClusterOptions {
 
 function keysOptions<T>(parser: Argv<T>) {
   return keyRangeOptions(namedOptions(parser, "role"))
-    .positional("key", { type: "string", demandOption: true, describe: "a key, or the start of a range" })
-    .positional("end", { type: "string", describe: "the end of the range (exclusive)" })
+    .positional("key", requiredOperand("a key, or the start of a range"))
+    .positional("end", END)
     .option("key-encoding", encodingOption("keys"));
 }
 
@@ -29,10 +30,9 @@ function keysOptions<T>(parser: Argv<T>) {
 function keysText({ end, start }: Permission["range"], encoding: Encoding): string {
   const first = shownBytes(start, encoding);
   if (end === null) return start.length === 0 ? "all keys" : `from ${first}`;
-  // A single key's range ends at the key plus a zero byte. A prefix's range ends at its last byte plus one.
-  if (Buffer.concat([start, Buffer.of(0)]).equals(end)) return `key ${first}`;
-  const afterPrefix = Buffer.concat([start.subarray(0, -1), Buffer.of((start.at(-1) ?? 0) + 1)]);
-  if (start.length > 0 && afterPrefix.equals(end)) return `prefix ${first}`;
+  if (isSingleKey({ start, end })) return `key ${first}`;
+  const afterPrefix = prefixRange(start).end;
+  if (afterPrefix !== null && Buffer.compare(afterPrefix, end) === 0) return `prefix ${first}`;
   return `from ${first} before ${shownBytes(end, encoding)}`;
 }
 

@@ -8,9 +8,9 @@ import { markSetupFounded } from "../../setup/keep-current.js";
 import { isStandardInput } from "../../input/standard-input.js";
 import { nonEmptyText } from "../../input/byte-text.js";
 import { newPassword } from "../../input/password.js";
-import { sayJson, sayTable } from "../../output/output.js";
-import { clusterOptions, flagOption } from "../../input/shared-options.js";
-import { namedOptions, newPasswordOption, sayDone, withAuth } from "./options.js";
+import { sayDone, sayJson, sayTable } from "../../output/output.js";
+import { clusterOptions, flagOption, requiredOperand } from "../../input/shared-options.js";
+import { namedOptions, newPasswordOption, withAuth } from "./options.js";
 
 interface UserArguments extends ClusterOptions {
   readonly name: string;
@@ -28,11 +28,7 @@ function passwordOptions<T>(parser: Argv<T>) {
 }
 
 function roleOptions<T>(parser: Argv<T>) {
-  return namedOptions(parser, "user").positional("role", {
-    type: "string",
-    demandOption: true,
-    describe: "the role's name",
-  });
+  return namedOptions(parser, "user").positional("role", requiredOperand("the role's name"));
 }
 
 async function setPassword(context: Context, argv: PasswordArguments, isNew: boolean): Promise<ExitCode> {

@@ -1,19 +1,18 @@
 import type { HistoryEntry } from "@raftkv/client";
 import { visible } from "@raftkv/node/visible-text";
 import type { Context, ExitCode } from "@raftkv/base/command";
-import { CliError, EXIT, usageError } from "@raftkv/base/command";
+import { CliError, EXIT } from "@raftkv/base/command";
 import { spanOf } from "../../export/chunks.js";
 import { requireLatest, withBackup } from "../../input/backup-source.js";
 import type { BackupArguments } from "../../input/backup-source.js";
-import { keyRangeOf } from "../../input/key-arguments.js";
-import type { KeyArguments } from "../../input/key-arguments.js";
+import { rangeOrAll } from "../../input/key-arguments.js";
+import type { OptionalKeyArguments } from "../../input/key-arguments.js";
 import { parsePastMoment, shownMoment } from "../../input/moment.js";
 import { bytesFields, sayChunk } from "../../output/output.js";
 import { authorText, changeText } from "../kv/history.js";
 
-interface ChangesArguments extends BackupArguments, Omit<KeyArguments, "key"> {
+interface ChangesArguments extends BackupArguments, OptionalKeyArguments {
   readonly location: string;
-  readonly key: string | undefined;
   readonly since: string | undefined;
   readonly deleted: boolean;
   readonly json: boolean;
@@ -30,9 +29,8 @@ const CLEAR_LINE = "\r\u001b[K";
 /** `raftkv backup changes` prints each revision as the replay reaches it, because a week may have millions. */
 export async function changes(context: Context, argv: ChangesArguments): Promise<ExitCode> {
   const { key } = argv;
-  if (key === undefined && (argv.prefix || argv.fromKey))
-    throw usageError("KEY is missing: --prefix and --from-key require it");
-  const range = spanOf(key === undefined ? { prefix: Buffer.alloc(0) } : keyRangeOf({ ...argv, key }));
+
+  const range = spanOf(rangeOrAll(argv));
   const since = argv.since === undefined ? null : parsePastMoment("--since", argv.since);
   const query = { range, sinceMs: since?.getTime() ?? 0, isDeleted: argv.deleted };
   let count = 0;

@@ -14,7 +14,7 @@ import {
 } from "@raftkv/launcher";
 import type { ClusterNode, ClusterWish, EndedNode, StartedCluster, StopSignal } from "@raftkv/launcher";
 import type { Context, ExitCode } from "@raftkv/base/command";
-import { CliError, EXIT, formatDuration } from "@raftkv/base/command";
+import { CliError, EXIT, counted, formatDuration } from "@raftkv/base/command";
 import { callerOf } from "../../connect/caller.js";
 import { say, sayJson, sayTable } from "../../output/output.js";
 import { throttled } from "../../output/progress-lines.js";
@@ -165,10 +165,8 @@ async function startAndSupervise(
     options.wish,
     callerOf(context, options.json ? "program" : "person"),
   );
-  const count = cluster.state.nodes.length;
-  report(
-    `${cluster.resumed ? "resuming" : "starting"} ${count} ${count === 1 ? "node" : "nodes"} in ${directory} …`,
-  );
+  const size = counted(cluster.state.nodes.length, "node");
+  report(`${cluster.resumed ? "resuming" : "starting"} ${size} in ${directory} …`);
   for (const line of notesOn(context, cluster)) report(line);
   let lateNodesMessage: string | null = null;
   try {

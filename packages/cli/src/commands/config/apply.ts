@@ -14,7 +14,7 @@ import { roundTripDoubts } from "../../formats/round-trip.js";
 import { shownBytes } from "../../input/byte-text.js";
 import { openInput } from "../../input/named-input.js";
 import { wholeNumber } from "../../input/numbers.js";
-import { clusterOptions, flagOption, textOption } from "../../input/shared-options.js";
+import { clusterOptions, flagOption, requiredOperand, textOption } from "../../input/shared-options.js";
 import { bytesFields, say, sayJson } from "../../output/output.js";
 import { prefixArgument } from "./options.js";
 
@@ -151,11 +151,7 @@ export function applyCommand(parser: Argv, chosen: Chosen): Argv {
     "write a file's differences in one transaction",
     (command) =>
       clusterOptions(command, "the time limit for connecting, and for each request")
-        .positional("file", {
-          type: "string",
-          demandOption: true,
-          describe: "the settings; - for standard input",
-        })
+        .positional("file", requiredOperand("the settings; - for standard input"))
         .option("into", { ...textOption("the prefix of the settings, such as shop/"), demandOption: true })
         .option("format", { ...textOption("the format of FILE", "by its name"), choices: FORMATS })
         .option("document", textOption("read this one of the file's documents, counted from 1"))

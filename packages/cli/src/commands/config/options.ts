@@ -7,26 +7,17 @@ import { withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
 import { textArgument } from "../../input/byte-text.js";
 import { withSlash } from "../../input/key-arguments.js";
-import { clusterOptions, timeoutOption } from "../../input/shared-options.js";
+import { clusterOptions, requiredOperand, timeoutOption } from "../../input/shared-options.js";
 import { CONSISTENCY } from "../kv/options.js";
 
 export interface FollowArguments extends ClusterOptions, Pick<Following, "consistency"> {}
 
-export const PREFIX = {
-  type: "string",
-  demandOption: true,
-  describe: "the prefix of the settings, such as shop/",
-} as const;
+export const PREFIX = requiredOperand("the prefix of the settings, such as shop/");
 
 /** An unset variable must not make a command cover the whole cluster. */
 export function prefixArgument(what: string, escaped: string): string {
   if (escaped === "") throw usageError(`${what} is empty: settings need a prefix, such as shop/`);
   return withSlash(textArgument(what, escaped));
-}
-
-export function lockArgument(escaped: string): string {
-  if (escaped === "") throw usageError("--lock is empty");
-  return textArgument("--lock", escaped);
 }
 
 export function followingOf(

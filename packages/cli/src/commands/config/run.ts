@@ -9,10 +9,10 @@ import { Restarter } from "../../config/fleet/restarter.js";
 import type { Fleet, Program } from "../../config/fleet/restarter.js";
 import { findEndpoints } from "../../connect/endpoints.js";
 import { checkOf } from "../../connect/url-check.js";
-import { textArgument } from "../../input/byte-text.js";
+import { nonEmptyText, textArgument } from "../../input/byte-text.js";
 import { parseDuration } from "../../input/duration.js";
 import { textOption } from "../../input/shared-options.js";
-import { commandArgument, followOptions, followingOf, lockArgument, prefixArgument } from "./options.js";
+import { commandArgument, followOptions, followingOf, prefixArgument } from "./options.js";
 import type { FollowArguments } from "./options.js";
 
 const MIN_UPTIME = "10s";
@@ -33,7 +33,7 @@ function fleetOf(context: Context, { check, lock, minUptime }: RunArguments, pre
   }
   return {
     prefix,
-    lock: lockArgument(lock),
+    lock: nonEmptyText("--lock", lock),
     // Containers may share both their host name and their process id.
     name: `${hostname()}:${process.pid}:${randomBytes(2).toString("hex")}`,
     minUptimeMs: parseDuration("--min-uptime", minUptime ?? MIN_UPTIME),

@@ -11,7 +11,8 @@ import { suggested, withEndpoints } from "../../connect/suggestion.js";
 import { wholeNumber } from "../../input/numbers.js";
 import { clusterOptions, flagOption, textOption } from "../../input/shared-options.js";
 import { say, sayJson, sayTable } from "../../output/output.js";
-import { PREFIX, lockArgument, prefixArgument } from "./options.js";
+import { PREFIX, prefixArgument } from "./options.js";
+import { nonEmptyText } from "../../input/byte-text.js";
 
 interface StatusArguments extends ClusterOptions {
   readonly prefix: string;
@@ -36,7 +37,7 @@ function undoOf(
 async function status(context: Context, argv: StatusArguments): Promise<ExitCode> {
   const prefix = prefixArgument("PREFIX", argv.prefix);
   const least = argv.copies === undefined ? null : wholeNumber("--copies", argv.copies, 1);
-  const watched = { prefix, lock: lockArgument(argv.lock), copies: least };
+  const watched = { prefix, lock: nonEmptyText("--lock", argv.lock), copies: least };
   let lastNews: string | null = null;
   const onLook = (look: Rollout | Error): void => {
     const news = look instanceof Error ? look.message : look.failed === null ? look.lack : null;

@@ -1,3 +1,5 @@
+import { rangeContains } from "@raftkv/base";
+import type { KeyRange } from "@raftkv/base";
 import type { Client } from "@raftkv/client";
 import type { Context } from "@raftkv/base/command";
 import { CliError, EXIT, counted } from "@raftkv/base/command";
@@ -5,8 +7,7 @@ import { withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
 import { quoted } from "../../export/naming.js";
 import { Progress } from "../../output/progress-lines.js";
-import { chunksOf, isIn, streamsIn } from "../../export/chunks.js";
-import type { Span } from "../../export/chunks.js";
+import { chunksOf, streamsIn } from "../../export/chunks.js";
 
 /** Other writes wait for a deletion, and a step of this size takes about a tenth of a second. */
 const STEP_KEYS = 2_000;
@@ -24,7 +25,11 @@ interface Step extends Deleted {
 }
 
 /** Deletes a span in key order, in many revisions. It keeps no state, so a second run continues an interrupted one. */
-export async function deleteInSteps(context: Context, argv: ClusterOptions, span: Span): Promise<Deleted> {
+export async function deleteInSteps(
+  context: Context,
+  argv: ClusterOptions,
+  span: KeyRange,
+): Promise<Deleted> {
   let revision = 0;
   let deleted = 0;
   let total = 0;
@@ -74,10 +79,10 @@ async function timesOf(client: Client, firstAndLastStep: readonly Step[]): Promi
 }
 
 /** The cluster would refuse the step that reaches a stream, but only after the earlier keys are gone. */
-async function refuseStreams(client: Client, span: Span): Promise<void> {
+async function refuseStreams(client: Client, span: KeyRange): Promise<void> {
   const streams = await streamsIn(client, span, {});
   const streamWithRecords = streams.find(
-    ({ first, name, next }) => next > first && isIn(span, chunksOf(name).start),
+    ({ first, name, next }) => next > first && rangeContains(span, chunksOf(name).start),
   );
   if (streamWithRecords === undefined) return;
   const message = `the range holds the stream ${quoted(streamWithRecords.name)}, so nothing was deleted: use \`stream delete\` first`;
@@ -85,7 +90,7 @@ async function refuseStreams(client: Client, span: Span): Promise<void> {
 }
 
 /** The count serves only the progress, so a range that is too large to count in time counts as 0. */
-async function countUnlessSlow(client: Client, span: Span): Promise<number> {
+async function countUnlessSlow(client: Client, span: KeyRange): Promise<number> {
   try {
     return await client.count(span);
   } catch (error) {
@@ -94,10 +99,10 @@ async function countUnlessSlow(client: Client, span: Span): Promise<number> {
   }
 }
 
-async function* steps(client: Client, span: Span): AsyncGenerator<Step, void, undefined> {
+async function* steps(client: Client, span: KeyRange): AsyncGenerator<Step, void, undefined> {
   let limit = STEP_KEYS;
   for (let start: Uint8Array | null = span.start; start !== null;) {
-    const rest: Span = { start, end: span.end };
+    const rest: KeyRange = { start, end: span.end };
     // One key more than a step is read, because a step ends before the first key of the next.
     const { entries } = await client.getRange<Uint8Array>(rest, { limit: limit + 1, keysOnly: true });
     const next: Uint8Array | null = entries[limit]?.key ?? null;

@@ -12,17 +12,16 @@ import { suggested } from "../../connect/suggestion.js";
 import type { Encodings } from "../../input/key-value-text.js";
 import { argumentBytes, shownBytes, textArgument } from "../../input/byte-text.js";
 import type { Encoding } from "../../input/byte-text.js";
-import type { KeyArguments } from "../../input/key-arguments.js";
+import type { OptionalKeyArguments } from "../../input/key-arguments.js";
 import { parsePastMoment, shownMoment } from "../../input/moment.js";
 import { wholeNumber } from "../../input/numbers.js";
 import { flagOption, textOption } from "../../input/shared-options.js";
 import { bytesFields, printNote, sayJson, sayTable } from "../../output/output.js";
 import { rangeOptions } from "./options.js";
-import { range } from "./range.js";
 import { lineOnKeys } from "./undelete-line.js";
+import { KEY_OR_ALL, rangeOrAll } from "../../input/key-arguments.js";
 
-interface HistoryArguments extends ClusterOptions, Omit<KeyArguments, "key">, Encodings, ReadPointArguments {
-  readonly key: string | undefined;
+interface HistoryArguments extends ClusterOptions, OptionalKeyArguments, Encodings, ReadPointArguments {
   readonly since: string | undefined;
   readonly limit: string | undefined;
   readonly deleted: boolean;
@@ -100,7 +99,7 @@ async function versionText(
 }
 
 async function history(context: Context, argv: HistoryArguments): Promise<ExitCode> {
-  const keys = range(argv);
+  const keys = rangeOrAll(argv);
   const isSingleKey = argv.key !== undefined && !argv.prefix && !argv.fromKey && argv.end === undefined;
   const onlyKey = isSingleKey ? argumentBytes("KEY", argv.key, argv.keyEncoding) : null;
   const point = readPointOf(argv);
@@ -218,10 +217,7 @@ export function historyCommand(parser: Argv, chosen: Chosen): Argv {
     "show who changed keys, and when",
     (command) =>
       readPointOptions(rangeOptions(command, "the time limit for each page"), "list the changes up to")
-        .positional("key", {
-          type: "string",
-          describe: "a key, or the start of a range; omit it for all keys",
-        })
+        .positional("key", KEY_OR_ALL)
         .option("since", textOption("list the changes after this time: 2h, 09:41"))
         .option("deleted", flagOption("list only the deletions of keys that are still deleted"))
         .option("by", textOption("list only the changes by this user, client name or address"))

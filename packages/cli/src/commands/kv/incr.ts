@@ -1,13 +1,13 @@
 import type { RaftKvError } from "@raftkv/client";
 import type { Argv } from "yargs";
 import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
-import { EXIT, usageError } from "@raftkv/base/command";
+import { usageError } from "@raftkv/base/command";
 import { withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
 import { argumentBytes } from "../../input/byte-text.js";
 import type { Encoding } from "../../input/byte-text.js";
 import { signedNumberOf } from "../../input/numbers.js";
-import { say, sayJson } from "../../output/output.js";
+import { sayDone } from "../../output/output.js";
 import { clusterOptions, encodingOption, textOption } from "../../input/shared-options.js";
 import { KEY, ttlOf } from "./options.js";
 
@@ -32,9 +32,7 @@ async function incr(context: Context, argv: IncrArguments): Promise<ExitCode> {
       throw error;
     }),
   );
-  if (argv.json) sayJson(context, { value, revision });
-  else say(context, String(value));
-  return EXIT.done;
+  return sayDone(context, argv.json, String(value), { value, revision });
 }
 
 export function incrCommand(parser: Argv, chosen: Chosen): Argv {

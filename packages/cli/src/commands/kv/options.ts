@@ -4,14 +4,16 @@ import { usageError } from "@raftkv/base/command";
 import { readPointOptions } from "../../connect/read-point.js";
 import { spanOf } from "../../export/chunks.js";
 import { parseLongDuration } from "../../input/duration.js";
-import { keyRangeOptions } from "../../input/key-arguments.js";
-import { clusterOptions, encodingOption, flagOption } from "../../input/shared-options.js";
+import { END, keyRangeOptions } from "../../input/key-arguments.js";
+import {
+  clusterOptions,
+  consistencyOption,
+  encodingOption,
+  flagOption,
+  requiredOperand,
+} from "../../input/shared-options.js";
 
-export const KEY = { type: "string", demandOption: true, describe: "the key (any bytes)" } as const;
-export const END = {
-  type: "string",
-  describe: "the end of the range (exclusive)",
-} as const;
+export const KEY = requiredOperand("the key (any bytes)");
 
 export const CHUNKS = flagOption("include the internal keys that hold stream records");
 
@@ -41,12 +43,7 @@ export function encodingOptions<T>(parser: Argv<T>) {
     .option("value-encoding", encodingOption("values"));
 }
 
-export const CONSISTENCY = {
-  choices: ["linearizable", "serializable"],
-  requiresArg: true,
-  default: "linearizable",
-  describe: "serializable reads work without a leader but may be stale",
-} as const;
+export const CONSISTENCY = consistencyOption("serializable reads work without a leader but may be stale");
 
 export function readOptions<T>(parser: Argv<T>) {
   return readPointOptions(parser).option("consistency", CONSISTENCY);

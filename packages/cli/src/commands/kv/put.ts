@@ -12,7 +12,7 @@ import { keyValueJson } from "../../input/key-value-text.js";
 import { leaseId } from "../../input/numbers.js";
 import { say, sayBytes, sayJson } from "../../output/output.js";
 import { readValue } from "../../input/standard-input.js";
-import { clusterOptions, flagOption, textOption } from "../../input/shared-options.js";
+import { clusterOptions, flagOption, requiredOperand, textOption } from "../../input/shared-options.js";
 import { KEY, encodingOptions, ttlOf } from "./options.js";
 
 interface PutArguments extends ClusterOptions {
@@ -25,11 +25,7 @@ interface PutArguments extends ClusterOptions {
   readonly valueEncoding: Encoding;
 }
 
-const VALUE = {
-  type: "string",
-  demandOption: true,
-  describe: "the value (any bytes), or - to read standard input",
-} as const;
+const VALUE = requiredOperand("the value (any bytes), or - to read standard input");
 
 async function valueOf(context: Context, argv: PutArguments): Promise<Buffer> {
   const { endpoints, value, valueEncoding } = argv;

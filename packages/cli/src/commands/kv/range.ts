@@ -1,14 +1,14 @@
 import type { Client, RangeOptions, RangeResult } from "@raftkv/client";
 import type { Argv } from "yargs";
 import type { Chosen, Context, ExitCode, Output } from "@raftkv/base/command";
-import { EXIT, counted, usageError } from "@raftkv/base/command";
+import { EXIT, counted } from "@raftkv/base/command";
 import { encodedBytes, shownBytes } from "../../input/byte-text.js";
 import { withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
 import { readPointOf, revisionOf } from "../../connect/read-point.js";
 import type { ReadPointArguments } from "../../connect/read-point.js";
-import { keyRangeOf } from "../../input/key-arguments.js";
-import type { KeyArguments } from "../../input/key-arguments.js";
+import { KEY_OR_ALL, rangeOrAll } from "../../input/key-arguments.js";
+import type { OptionalKeyArguments } from "../../input/key-arguments.js";
 import { keyValueJson, keyValueLine, lineOf } from "../../input/key-value-text.js";
 import type { Encodings, FoundKey } from "../../input/key-value-text.js";
 import { wholeNumber } from "../../input/numbers.js";
@@ -17,8 +17,7 @@ import { flagOption, textOption } from "../../input/shared-options.js";
 import { countOrdinary, ordinaryPages, spanOf, streamsIn } from "../../export/chunks.js";
 import { CHUNKS, rangeOptions, readOptions } from "./options.js";
 
-interface RangeArguments extends ClusterOptions, Omit<KeyArguments, "key">, Encodings, ReadPointArguments {
-  readonly key: string | undefined;
+interface RangeArguments extends ClusterOptions, OptionalKeyArguments, Encodings, ReadPointArguments {
   readonly limit: string | undefined;
   readonly order: "ascending" | "descending";
   readonly keysOnly: boolean;
@@ -30,14 +29,6 @@ interface RangeArguments extends ClusterOptions, Omit<KeyArguments, "key">, Enco
 /** The most rows in one table on a terminal. A table is buffered in memory, so a longer range gets several tables. */
 const TABLE_ROWS = 1000;
 const PAGE_KEYS = 1000;
-
-/** Returns the selected keys, which are all keys if KEY is omitted. */
-export function range(argv: Omit<KeyArguments, "key"> & { readonly key: string | undefined }) {
-  const { key } = argv;
-  if (key !== undefined) return keyRangeOf({ ...argv, key });
-  if (argv.prefix || argv.fromKey) throw usageError("KEY is missing: --prefix and --from-key require it");
-  return { prefix: Buffer.alloc(0) };
-}
 
 async function sayRows(context: Context, rows: readonly FoundKey[], argv: RangeArguments): Promise<void> {
   const { keysOnly } = argv;
@@ -75,7 +66,7 @@ async function sayAll(
 
 /** Prints the keys or their count. "Ordinary" keys are all but the chunks, which hold the records of streams. */
 async function printRange(context: Context, client: Client, options: RangeOptions, argv: RangeArguments) {
-  const keys = spanOf(range(argv));
+  const keys = spanOf(rangeOrAll(argv));
   const { consistency = "linearizable", revision = 0, timeoutMs = 0 } = options;
   const streams = argv.chunks ? [] : await streamsIn(client, keys, { consistency, timeoutMs });
   if (streams.length > 0 && context.err.isTTY === true)
@@ -101,7 +92,7 @@ async function* entriesOf(
 
 async function rangeAction(context: Context, argv: RangeArguments): Promise<ExitCode> {
   // This call reports bad key arguments before the command connects.
-  range(argv);
+  rangeOrAll(argv);
   const options = {
     order: argv.order,
     keysOnly: argv.keysOnly,
@@ -126,10 +117,7 @@ export function rangeCommand(parser: Argv, chosen: Chosen): Argv {
     "list keys in byte order, at one revision",
     (command) =>
       readOptions(rangeOptions(command, "the time limit for each page"))
-        .positional("key", {
-          type: "string",
-          describe: "a key, or the start of a range; omit it for all keys",
-        })
+        .positional("key", KEY_OR_ALL)
         .option("limit", textOption("the maximum number of keys", "all"))
         .option("order", {
           choices: ["ascending", "descending"],

@@ -7,14 +7,13 @@ import { withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
 import { textArgument } from "../../input/byte-text.js";
 import type { Encoding } from "../../input/byte-text.js";
-import { keysOf } from "../../input/key-arguments.js";
-import type { KeyArguments } from "../../input/key-arguments.js";
+import { KEY_OR_ALL, keysOf, rangeOrAll } from "../../input/key-arguments.js";
+import type { KeyArguments, OptionalKeyArguments } from "../../input/key-arguments.js";
 import { meansYesterday, parseLastMoment, parsePastMoment, shownMoment } from "../../input/moment.js";
 import { wholeNumber } from "../../input/numbers.js";
-import { flagOption, textOption } from "../../input/shared-options.js";
+import { flagOption, requiredOperand, textOption } from "../../input/shared-options.js";
 import { Progress, throttled } from "../../output/progress-lines.js";
 import { rangeOptions } from "./options.js";
-import { range } from "./range.js";
 import { undeleteLine } from "./undelete-line.js";
 import { report } from "./undo-report.js";
 import type { Result } from "./undo-report.js";
@@ -115,11 +114,10 @@ async function withAdvice(
 
 async function undo(
   context: Context,
-  argv: RevertArguments &
-    Omit<KeyArguments, "key"> & { readonly revision: string; readonly key: string | undefined },
+  argv: RevertArguments & OptionalKeyArguments & { readonly revision: string },
 ): Promise<ExitCode> {
   const revision = wholeNumber("REVISION", argv.revision, 1);
-  const keys = range(argv);
+  const keys = rangeOrAll(argv);
   const result = await run(context, argv, (client, options) => client.undo(revision, { ...options, keys }));
   if (!argv.json && !argv.partial && result.skipped.some(({ reason }) => reason === "changed"))
     context.err.write(`\`kv revert KEY --from-revision ${revision}\` takes back a key's later changes too\n`);
@@ -206,18 +204,11 @@ export function undoCommand(parser: Argv, chosen: Chosen): Argv {
     (command) =>
       revertOptions(
         rangeOptions(
-          command.positional("revision", {
-            type: "string",
-            demandOption: true,
-            describe: "as `kv history` shows it",
-          }),
+          command.positional("revision", requiredOperand("as `kv history` shows it")),
           STEP_TIMEOUT,
         ),
       )
-        .positional("key", {
-          type: "string",
-          describe: "a key, or the start of a range; omit it for all keys",
-        })
+        .positional("key", KEY_OR_ALL)
         .example("$0 kv undo 8812", "writes nothing if a key must be skipped")
         .example("$0 kv undo 8812 orders/17", "reverts only this key")
         .example("$0 kv undo 8812 --partial", "lists the keys that it skips"),

@@ -1,4 +1,6 @@
 // `raftkv export --to-etcd` copies one revision of the cluster's keys and leases to etcd, in the steps of copy.ts.
+import { rangeContains } from "@raftkv/base";
+import type { KeyRange } from "@raftkv/base";
 import { streamOfKey } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import type { KeyValue } from "@raftkv/etcd";
@@ -6,8 +8,7 @@ import type { Context } from "@raftkv/base/command";
 import { CliError, EXIT, counted, usageError } from "@raftkv/base/command";
 import { withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
-import { chunksOf, isIn, streamsIn } from "../../export/chunks.js";
-import type { Span } from "../../export/chunks.js";
+import { chunksOf, streamsIn } from "../../export/chunks.js";
 import { Lifetimes } from "../../export/lifetimes.js";
 import { quoted } from "../../export/naming.js";
 import { say, sayJson } from "../../output/output.js";
@@ -32,7 +33,7 @@ import { requireProtection } from "../../migration/users.js";
 
 type Arguments = ClusterOptions & ToEtcdArguments;
 
-export function exportToEtcd(context: Context, argv: Arguments, span: Span): Promise<void> {
+export function exportToEtcd(context: Context, argv: Arguments, span: KeyRange): Promise<void> {
   const { toCacert: cacert, toCert: cert, toEtcd: endpoints, toKey: tlsKey, toUser: user } = argv;
   return withSides(context, argv, { way: "to", span, endpoints, cacert, cert, tlsKey, user }, (sides) =>
     withClient(context, argv, (client) => copyOnce(context, argv, { ...sides, client, span })),
@@ -42,7 +43,7 @@ export function exportToEtcd(context: Context, argv: Arguments, span: Span): Pro
 async function copyOnce(
   context: Context,
   argv: Arguments,
-  parts: Sides & { client: Client; span: Span },
+  parts: Sides & { client: Client; span: KeyRange },
 ): Promise<void> {
   const { client, cluster, etcd, span, warn } = parts;
   await parts.connect();
@@ -57,7 +58,7 @@ async function copyOnce(
   const streams = await streamsIn(client, span, { timeoutMs });
   // A stream's records lie in internal keys ("chunks"), which are not copied.
   const isOrdinary = ({ key }: KeyValue): boolean =>
-    streamOfKey(key) === null || !streams.some(({ name }) => isIn(chunksOf(name), key));
+    streamOfKey(key) === null || !streams.some(({ name }) => rangeContains(chunksOf(name), key));
   const steps = stepsFrom(cluster, revision, context.err);
   const pairs = (doing: string) => pairsOf(steps.keys(doing, isOrdinary), allKeys(etcd, 0));
   const plan = await planCopy(pairs("reading"), { isDone: writer.isCopied });

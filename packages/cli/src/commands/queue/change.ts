@@ -10,7 +10,7 @@ import { nonEmptyText } from "../../input/byte-text.js";
 import { parseLongDuration } from "../../input/duration.js";
 import { wholeNumber } from "../../input/numbers.js";
 import { readText } from "../../input/standard-input.js";
-import { say, sayJson } from "../../output/output.js";
+import { sayDone } from "../../output/output.js";
 import {
   STATES,
   cellOf,
@@ -63,7 +63,7 @@ export async function add(
   });
   if (!added)
     throw new CliError("JOB_EXISTS", EXIT.negative, `the queue already has a job ${JSON.stringify(id)}`);
-  return report(context, argv, { id }, id);
+  return sayDone(context, argv.json, id, { id });
 }
 
 export async function retry(
@@ -83,7 +83,7 @@ export async function retry(
     if (count === 0) sayHint(context, await whyEmpty(client, queue, await hint()));
     return count;
   });
-  return report(context, argv, { retried }, `${counted(retried, "job")} retried`);
+  return sayDone(context, argv.json, `${counted(retried, "job")} retried`, { retried });
 }
 
 export async function purge(
@@ -119,7 +119,7 @@ export async function purge(
     else sayHint(context, await whyEmpty(client, queue, await hint()));
     return count;
   });
-  return report(context, argv, { removed }, `${counted(removed, "job")} removed`);
+  return sayDone(context, argv.json, `${counted(removed, "job")} removed`, { removed });
 }
 
 function purgedJobs({ all, done }: { all: boolean; done: boolean }): "all" | "done" | "dead" {
@@ -150,13 +150,13 @@ export async function promote(context: Context, argv: QueueArguments & { id: str
     if (!(await queue.promote(id))) throw jobNotFound("delayed job", id);
     await hintAtPause(context, argv, client, queue);
   });
-  return report(context, argv, { promoted: 1 }, "the job is due now");
+  return sayDone(context, argv.json, "the job is due now", { promoted: 1 });
 }
 
 export async function remove(context: Context, argv: QueueArguments & { id: string }): Promise<ExitCode> {
   const id = nonEmptyText("ID", argv.id);
   if (!(await withExistingQueue(context, argv, (queue) => queue.remove(id)))) throw jobNotFound("job", id);
-  return report(context, argv, { removed: 1 }, "1 job removed");
+  return sayDone(context, argv.json, "1 job removed", { removed: 1 });
 }
 
 export async function pause(context: Context, argv: QueueArguments): Promise<ExitCode> {
@@ -164,17 +164,13 @@ export async function pause(context: Context, argv: QueueArguments): Promise<Exi
     await queue.pause();
     return queue.counts();
   });
-  return report(
-    context,
-    argv,
-    { paused: true, active },
-    `the queue is paused, with ${counted(active, "job")} still running`,
-  );
+  const text = `the queue is paused, with ${counted(active, "job")} still running`;
+  return sayDone(context, argv.json, text, { paused: true, active });
 }
 
 export async function resume(context: Context, argv: QueueArguments): Promise<ExitCode> {
   await withExistingQueue(context, argv, (queue) => queue.resume());
-  return report(context, argv, { paused: false }, "the queue is running");
+  return sayDone(context, argv.json, "the queue is running", { paused: false });
 }
 
 export async function unschedule(
@@ -188,11 +184,5 @@ export async function unschedule(
       EXIT.negative,
       `the queue has no schedule ${JSON.stringify(name)}`,
     );
-  return report(context, argv, { removed: 1 }, "1 schedule removed");
-}
-
-function report(context: Context, { json }: QueueArguments, fields: object, line: string): ExitCode {
-  if (json) sayJson(context, fields);
-  else say(context, line);
-  return EXIT.done;
+  return sayDone(context, argv.json, "1 schedule removed", { removed: 1 });
 }

@@ -16,7 +16,7 @@ import { ifAbsent } from "../../export/key-changes.js";
 import { Lifetimes } from "../../export/lifetimes.js";
 import { nonEmptyText } from "../../input/byte-text.js";
 import { wholeNumber } from "../../input/numbers.js";
-import { say, sayJson } from "../../output/output.js";
+import { sayDone } from "../../output/output.js";
 import { throttled } from "../../output/progress-lines.js";
 import type { QueueArguments } from "./access.js";
 
@@ -57,9 +57,7 @@ export async function unpurge(
       { timeoutMs },
     ),
   );
-  if (argv.json) sayJson(context, { restored });
-  else say(context, `${counted(restored, "job")} brought back`);
-  return EXIT.done;
+  return sayDone(context, argv.json, `${counted(restored, "job")} brought back`, { restored });
 }
 
 interface Session {

@@ -6,22 +6,18 @@ import type { Context, ExitCode } from "@raftkv/base/command";
 import { CliError, EXIT, counted } from "@raftkv/base/command";
 import { parseDuration } from "../../input/duration.js";
 import { findEndpoints, namedCluster, stoppedHint, wantedCluster } from "../../connect/endpoints.js";
-import type { ClusterIdArgument } from "../../connect/endpoints.js";
 import { endpointsOfOneCluster, readNodeRows } from "../../connect/node-table.js";
 import { say, sayJson } from "../../output/output.js";
 import { downloadProgress } from "../../output/progress-lines.js";
 import { resumed } from "./resumed.js";
 import type { AskAgain } from "./resumed.js";
 import { snapshotTarget } from "./target.js";
-import { findLogin, withLoginHint } from "../../connect/login.js";
-import type { LoginArguments } from "../../connect/login.js";
-import { findTls } from "../../connect/tls-options.js";
-import type { TlsArguments } from "../../connect/tls-options.js";
+import { withLoginHint } from "../../connect/login.js";
+import { nodeAccess } from "../../connect/node-access.js";
+import type { ClusterOptions } from "../../connect/cluster-request.js";
 
-export interface SaveArguments extends TlsArguments, ClusterIdArgument, LoginArguments {
+export interface SaveArguments extends ClusterOptions {
   readonly file: string;
-  readonly timeout: string;
-  readonly json: boolean;
   readonly force: boolean;
   readonly consistency: string;
 }
@@ -34,14 +30,10 @@ export async function save(context: Context, argv: SaveArguments): Promise<ExitC
   const timeoutMs = parseDuration("--timeout", argv.timeout);
   // The target is opened first, so that the reader of a named pipe does not wait for ever if no node answers.
   const received = await target.fill(async (write) => {
-    const allEndpoints = findEndpoints(argv.endpoints, context.env, context.cwd);
+    const { access, endpoints: allEndpoints } = await nodeAccess(context, argv);
     const wanted = namedCluster(argv, context.env) ?? wantedCluster(argv.endpoints, context.env, context.cwd);
-    const endpoints = await endpointsOfOneCluster(allEndpoints, wanted, {
-      timeoutMs,
-      tls: findTls(argv, context),
-      login: await findLogin(argv, context),
-    });
-    const { response, address, askAgain } = await requestSnapshot(context, argv, endpoints, timeoutMs);
+    const endpoints = await endpointsOfOneCluster(allEndpoints, wanted, access);
+    const { response, address, askAgain } = await requestSnapshot(context, argv, endpoints, access);
     const check = (parser: SnapshotFileParser): void =>
       requireWantedCluster(context, argv, { address, wanted }, parser);
     return receive(context, response, { address, askAgain, timeoutMs, check, write });
@@ -76,12 +68,10 @@ async function requestSnapshot(
   context: Context,
   argv: SaveArguments,
   endpoints: ReturnType<typeof findEndpoints>,
-  timeoutMs: number,
+  question: Access,
 ): Promise<{ readonly response: IncomingMessage; readonly address: string; readonly askAgain: AskAgain }> {
   const reasons: string[] = [];
-  const tls = findTls(argv, context);
-  const login = await findLogin(argv, context);
-  const question = { timeoutMs, tls, login };
+
   // The endpoints come first. If one was a witness, which has no data, the members that have data are tried next.
   async function* routes(): AsyncGenerator<Route> {
     yield* endpoints;

@@ -4,8 +4,8 @@ import { EXIT, counted, usageError } from "@raftkv/base/command";
 import { withClient } from "../../connect/cluster-request.js";
 import { nonEmptyText } from "../../input/byte-text.js";
 import { wholeNumber } from "../../input/numbers.js";
-import { say, sayJson } from "../../output/output.js";
-import { flagOption } from "../../input/shared-options.js";
+import { say, sayDone, sayJson } from "../../output/output.js";
+import { flagOption, requiredOperand } from "../../input/shared-options.js";
 import { streamOptions } from "./options.js";
 import { streamNotFound } from "./show.js";
 
@@ -15,7 +15,7 @@ export function trimCommand(parser: Argv, chosen: Chosen): Argv {
     "delete the records before a sequence number",
     (command) =>
       streamOptions(command)
-        .positional("seq", { type: "string", demandOption: true, describe: "the first record to keep" })
+        .positional("seq", requiredOperand("the first record to keep"))
         .example("$0 stream trim orders 1000", "delete records 0 to 999"),
     chosen.runs(async (context, argv) => {
       const name = nonEmptyText("NAME", argv.name);
@@ -66,9 +66,7 @@ export function deleteCommand(parser: Argv, chosen: Chosen): Argv {
         client.stream(name).delete({ timeoutMs }),
       );
       if (!result.deleted) throw streamNotFound(name);
-      if (argv.json) sayJson(context, result);
-      else say(context, "deleted");
-      return EXIT.done;
+      return sayDone(context, argv.json, "deleted", result);
     }),
   );
 }

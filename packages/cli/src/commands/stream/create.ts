@@ -4,17 +4,15 @@ import { probeMetrics } from "@raftkv/launcher";
 import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
 import { EXIT } from "@raftkv/base/command";
 import { withClient } from "../../connect/cluster-request.js";
-import { findEndpoints } from "../../connect/endpoints.js";
-import { findLogin } from "../../connect/login.js";
-import { findTls } from "../../connect/tls-options.js";
 import { nonEmptyText } from "../../input/byte-text.js";
-import { parseDuration, parseLongDuration } from "../../input/duration.js";
+import { parseLongDuration } from "../../input/duration.js";
 import { wholeNumber } from "../../input/numbers.js";
 import { say, sayJson } from "../../output/output.js";
 import { MetricsText } from "../../top/metrics-text.js";
 import { flagOption, textOption } from "../../input/shared-options.js";
 import { streamOptions } from "./options.js";
 import type { StreamArguments } from "./options.js";
+import { nodeAccess } from "../../connect/node-access.js";
 
 interface CreateArguments extends StreamArguments {
   readonly keep: string | undefined;
@@ -52,10 +50,9 @@ async function isNeverCompacted(
   leader: MemberInfo | undefined,
 ): Promise<boolean> {
   if (leader === undefined || leader.client === null) return false;
-  const timeoutMs = parseDuration("--timeout", argv.timeout);
-  const tls = findTls(argv, context);
-  const login = await findLogin(argv, context);
-  const [firstEndpoint] = findEndpoints(argv.endpoints, context.env, context.cwd);
+  const { access, endpoints } = await nodeAccess(context, argv);
+  const { login, timeoutMs, tls } = access;
+  const [firstEndpoint] = endpoints;
   // The leader is asked through an endpoint that relays the request, and failing that at its own address.
   const relayed =
     firstEndpoint && (await probeMetrics({ ...firstEndpoint, member: leader.name }, timeoutMs, tls, login));
