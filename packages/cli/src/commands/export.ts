@@ -7,12 +7,9 @@ import type { ClusterOptions } from "../connect/cluster-request.js";
 import { readPointOf, readPointOptions, revisionOf } from "../connect/read-point.js";
 import type { ReadPointArguments } from "../connect/read-point.js";
 import { contentsOf } from "../export/export-format.js";
-import { whatWasMissed } from "../export/missed-keys.js";
-import type { Exported } from "../export/missed-keys.js";
 import type { ExportSource } from "../export/export-source.js";
 import { backupOptions, withStoreOf } from "../input/backup-source.js";
 import type { BackupArguments } from "../input/backup-source.js";
-import { argumentBytes } from "../input/byte-text.js";
 import { END, KEY_OR_ALL, keyRangeOptions, rangeOrAll } from "../input/key-arguments.js";
 import type { OptionalKeyArguments } from "../input/key-arguments.js";
 import { toEtcdOptions } from "../migration/options.js";
@@ -29,6 +26,7 @@ interface ExportArguments
 }
 
 const PROGRESS_FROM_KEYS = 10_000;
+const EMPTY = "the export is empty: KEY is one key unless you add --prefix, and a file needs > FILE";
 
 async function run(context: Context, argv: ExportArguments): Promise<ExitCode> {
   const { key, snapshot } = argv;
@@ -51,12 +49,9 @@ async function run(context: Context, argv: ExportArguments): Promise<ExitCode> {
   requireReader(context);
   const { clusterSource, snapshotSource } = await import("../export/export-source.js");
   if (snapshot !== undefined)
-    return withStoreOf(context, { ...argv, location: snapshot }, point || null, async (replay) => {
-      const source = await snapshotSource(replay, span);
-      const has = async (keys: KeyRange): Promise<boolean> =>
-        ((await source.page(keys))?.entries.length ?? 0) > 0;
-      return write(context, argv, { source, span, has, asked: 0, warnings: [] });
-    });
+    return withStoreOf(context, { ...argv, location: snapshot }, point || null, async (replay) =>
+      write(context, await snapshotSource(replay, span), span, []),
+    );
   return withClient(context, argv, async (client, timeoutMs) => {
     const asked = await revisionOf(context, client, point);
     const warnings: string[] = [];
@@ -65,26 +60,16 @@ async function run(context: Context, argv: ExportArguments): Promise<ExitCode> {
       timeoutMs,
       warn: (text) => warnings.push(text),
     });
-    const has = (keys: KeyRange, revision: number): Promise<boolean> =>
-      client.getRange(keys, { limit: 1, keysOnly: true, revision }).then(
-        ({ entries }) => entries.length > 0,
-        // This read only serves a hint. The export is complete, so a denied read must not fail it.
-        () => false,
-      );
-    return write(context, argv, { source, span, has, asked, warnings });
+    return write(context, source, span, warnings);
   });
 }
 
-/** What to export. `span` is the key range, and `asked` is the revision requested of the cluster, or 0. */
-interface ExportInput extends Pick<Exported, "span" | "asked"> {
-  readonly source: ExportSource;
-  /** Tests whether a range has any key. It serves the hint about keys that the user may have meant to include. */
-  readonly has: Parameters<typeof whatWasMissed>[0];
-  readonly warnings: string[];
-}
-
-async function write(context: Context, argv: ExportArguments, input: ExportInput): Promise<ExitCode> {
-  const { asked, has, source, span, warnings } = input;
+async function write(
+  context: Context,
+  source: ExportSource,
+  span: KeyRange,
+  warnings: string[],
+): Promise<ExitCode> {
   // The progress bar is disabled when the export itself goes to the terminal.
   const progress = new ProgressBar(context.out.isTTY === true ? null : context.err, {
     shownFrom: PROGRESS_FROM_KEYS,
@@ -101,14 +86,7 @@ async function write(context: Context, argv: ExportArguments, input: ExportInput
   } finally {
     progress.end();
   }
-  const missedKeysHint = await whatWasMissed(has, {
-    span,
-    key: argv.key === undefined ? null : argumentBytes("KEY", argv.key, argv.keyEncoding),
-    isSingleKey: !argv.prefix && !argv.fromKey && argv.end === undefined,
-    isEmpty: counts.keys + counts.streams === 0,
-    asked,
-  });
-  if (missedKeysHint !== null) warnings.push(missedKeysHint);
+  if (counts.keys + counts.streams === 0) warnings.push(EMPTY);
   if (lines.withLease > 0 && lines.withLease === counts.keys)
     warnings.push("every exported key has a lease, and an import skips such keys");
   if (counts.leftOut > 0)

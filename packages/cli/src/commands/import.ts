@@ -12,7 +12,7 @@ import { exportOfEtcdJson } from "../export/etcd-json.js";
 import { BATCH_KEYS, KeyBatches } from "../export/key-batches.js";
 import type { KeyImport, RecordImport } from "../export/key-import.js";
 import type { FormatArguments } from "../formats/command.js";
-import { FORMATS, formatHint } from "../formats/formats.js";
+import { FORMATS } from "../formats/formats.js";
 import { BUMP_REVISION, bumpOf, floorBeyond, fromEtcdOptions, wantsEtcd } from "../migration/options.js";
 import type { FromEtcdArguments } from "../migration/options.js";
 import { isStandardInput } from "../input/standard-input.js";
@@ -66,7 +66,7 @@ async function putAll(
         stream = await keyImport.beginStream(line);
       } else {
         await keyImport.add(line);
-        if (!line.isRepeated) addedKeys += 1;
+        addedKeys += 1;
         progress.at(reader.count, reader.total);
       }
     }
@@ -121,7 +121,8 @@ async function run(context: Context, argv: ImportArguments): Promise<ExitCode> {
     return await importLines(context, argv, lines, keysMax);
   } catch (error) {
     const isBadInput = error instanceof CliError && error.code === "BAD_INPUT";
-    if (isBadInput && argv.format === undefined && input.kind === null) error.message += formatHint(input);
+    if (isBadInput && argv.format === undefined && input.kind === null)
+      error.message += `; any other file than an export needs --format ${FORMATS.join("|")}`;
     throw error;
   } finally {
     input.close();

@@ -4,14 +4,10 @@ import type { FurtherCounts } from "./export-format.js";
 import { badLine, fieldsOf } from "./line-fields.js";
 import type { RecordLine, StreamLine } from "./stream-lines.js";
 import { linesOf } from "../input/lines.js";
-import { SeenKeys } from "../input/seen-keys.js";
 import type { Fields } from "./line-fields.js";
 
 /** The warnings are capped, so that a file from another program does not flood the terminal. */
 const UNKNOWN_FIELDS_NAMED = 20;
-
-/** The most warnings about repeated keys. Without a limit, a file pasted twice would flood the terminal. */
-const REPEATS_NAMED = 10;
 
 export interface ExportEntry {
   readonly kind: "entry";
@@ -20,7 +16,6 @@ export interface ExportEntry {
   /** The remaining lifetime, or 0 if the key does not expire. */
   readonly ttlMs: number;
   readonly line: number;
-  readonly isRepeated: boolean;
 }
 
 /** Reads and validates an export, which may have been edited by hand, and counts its contents. */
@@ -36,8 +31,7 @@ export class ExportReader {
   /** Whether the end line has been read. An export without it is truncated. */
   isEnded = false;
   readonly #warn: (text: string) => void;
-  readonly #seenKeys = new SeenKeys();
-  #repeats = 0;
+
   /** The expected sequence number of the next record, or null before the first stream. */
   #nextSeq: number | null = null;
 
@@ -66,15 +60,7 @@ export class ExportReader {
           this.count += 1;
           // Leases are not exported, and a lock that is imported without its lease would never expire.
           if (hasLease) this.withLease += 1;
-          else
-            yield {
-              kind: "entry",
-              key,
-              value,
-              ttlMs,
-              line: number,
-              isRepeated: this.#isRepeated(key, number),
-            };
+          else yield { kind: "entry", key, value, ttlMs, line: number };
           break;
         }
         case "stream":
@@ -85,7 +71,7 @@ export class ExportReader {
           this.#end(line, number);
       }
     }
-    if (this.#repeats > REPEATS_NAMED) this.#warn(`${this.#repeats} lines in all repeat a key`);
+
     if (this.isEnded && this.total !== this.count)
       this.#warn(`line ${headNumber} counts ${counted(this.total, "key")}, but the export has ${this.count}`);
   }
@@ -114,15 +100,6 @@ export class ExportReader {
     requireCount("key", { stated: line.keys, actual: this.count }, number);
     requireCount("stream", { stated: line.streams, actual: this.streams }, number);
     requireCount("record", { stated: line.records, actual: this.records }, number);
-  }
-
-  #isRepeated(key: Buffer, number: number): boolean {
-    const earlierLine = this.#seenKeys.add(key, number);
-    if (earlierLine === null) return false;
-    this.#repeats += 1;
-    if (this.#repeats <= REPEATS_NAMED)
-      this.#warn(`line ${number} has the same key as line ${earlierLine}: the later value wins`);
-    return true;
   }
 }
 

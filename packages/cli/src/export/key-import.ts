@@ -22,7 +22,7 @@ export class KeyImport {
   /** The number of keys that were left alone because they exist. */
   sparedKeys = 0;
   readonly #sparesKeys: boolean;
-  readonly #onSkipped = (): void => void (this.sparedKeys += 1);
+
   readonly #client: Client;
   readonly #batches: KeyBatches;
   readonly #jobs: JobImport;
@@ -46,8 +46,7 @@ export class KeyImport {
     const { key, value } = entry;
     if (key.includes(QUEUES_PREFIX) && (await this.#jobs.add(entry))) return;
     const id = key.includes(HTTP_PATH.key) ? HTTP_PATH.value.exec(value.toString())?.[1] : undefined;
-    // A key that the export lists twice is counted only at its first line.
-    const onSkipped = entry.isRepeated ? () => undefined : this.#onSkipped;
+    const onSkipped = (): void => void (this.sparedKeys += 1);
     if (id === undefined)
       return this.#batches.add(
         this.#sparesKeys ? { ...ifAbsent([key], [entry]), onSkipped } : changeOf(entry),

@@ -8,7 +8,6 @@ import type { NamedInput } from "../input/named-input.js";
 import { readValue } from "../input/standard-input.js";
 import { describeLoneSurrogate, hasLoneSurrogate } from "../input/text.js";
 import { assignmentsOf } from "./env.js";
-import { formatHint } from "./formats.js";
 import type { Format } from "./formats.js";
 import { parseJson } from "./json.js";
 import { propertiesOf } from "./properties.js";
@@ -79,7 +78,7 @@ export async function readEntries(
     return entries;
   } catch (error) {
     if (!(error instanceof CliError)) throw error;
-    const hint = kind === null ? formatHint(input, format) : `; the file seems to be ${kind.says}`;
+    const hint = kind === null ? "" : `; the file seems to be ${kind.says}`;
     throw new CliError(
       error.code,
       error.exitCode,
@@ -119,7 +118,7 @@ function entriesOf(
       if (onRepeat === null) throw badLine(line, `${what}: keep one of them`);
       onRepeat(`line ${line} ${what}: the later value wins`);
     }
-    entries.set(name, { kind: "entry", key, value, ttlMs, line, isRepeated: false });
+    entries.set(name, { kind: "entry", key, value, ttlMs, line });
     if (entries.size > KEYS_MAX) throw beyond(line, `${KEYS_MAX} keys`);
   }
   return [...entries.values()];

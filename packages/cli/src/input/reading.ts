@@ -7,10 +7,8 @@ import { hideWord } from "./arguments.js";
 import { ignoredVariables } from "./ignored-variables.js";
 import { invisibleStart } from "./key-arguments.js";
 import type { Syntax } from "./syntax.js";
-import { explainUnknown } from "./usage-errors.js";
+import { RUNS_PROGRAM, explainUnknown } from "./usage-errors.js";
 
-/** After `--`, these commands take another program's command line. All others take operands. */
-const RUNS_PROGRAM = /^raftkv (?:chaos|lock|register|config (?:run|watch))$/;
 /** A wrong range harms nothing in these commands, so only `true` and `false` are doubted as its bounds. */
 const ONLY_READS = /^raftkv (?:export|backup changes|kv (?:range|watch|history))$/;
 const HELP = /^(?:--?h(?:elp)?|--help-all)(?:=true)?$/;

@@ -5,6 +5,8 @@ import { unescapeText } from "./arguments.js";
 const KEY_COMMANDS = new Set(["put", "get", "del", "incr", "range", "watch", "txn"]);
 /** The options of `kv range` that etcdctl accepts on `get`. */
 const RANGE_OPTIONS = new Set("--prefix --from-key --limit --keys-only --count-only --order".split(" "));
+/** After `--`, these commands take another program's command line. All others take operands. */
+export const RUNS_PROGRAM = /^raftkv (?:chaos|lock|register|config (?:run|watch))$/;
 const SETS_PASSWORD = /^raftkv (?:user (?:add|passwd)|auth reset-root)$/;
 
 /** Rewrites a yargs error in terms of what the user typed. `help` is the help text that yargs printed with it. */
@@ -60,14 +62,9 @@ function hintFor(command: string, unknown: string): string | null {
   const isForRange = !first.startsWith("-") || RANGE_OPTIONS.has(first.replace(/=.*$/s, ""));
   if (command === "raftkv kv get" && isForRange) return "; use `raftkv kv range` for that";
   const hasPositional = unknown.split(", ").some((argument) => !argument.startsWith("-"));
-  if (command === "raftkv lock" && hasPositional)
-    return "; COMMAND goes after --: raftkv lock NAME -- COMMAND…";
-  if (command === "raftkv chaos" && hasPositional) return "; COMMAND goes after --: raftkv chaos -- COMMAND…";
-  if (command === "raftkv register" && hasPositional)
-    return "; COMMAND goes after --: raftkv register KEY VALUE -- COMMAND…";
-  if (/^raftkv config (?:watch|run)$/.test(command) && hasPositional)
-    return `; COMMAND goes after --: ${command} PREFIX -- COMMAND…`;
-  return null;
+  return hasPositional && RUNS_PROGRAM.test(command)
+    ? `; COMMAND goes after --, see \`${command} --help\``
+    : null;
 }
 
 function listedCommands(command: string, help: string): readonly string[] {

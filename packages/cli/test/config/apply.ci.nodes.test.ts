@@ -251,7 +251,7 @@ describe("raftkv config apply and show", () => {
         const stored = await readStored(client, prefix);
         const entries = Array.from({ length: size }, (_, line) => {
           const [key, value] = [Buffer.from(`${into}K${line}`), Buffer.from(line === 0 ? "new" : "1")];
-          return { kind: "entry", key, value, line, ttlMs: 0, isRepeated: false } as const;
+          return { kind: "entry", key, value, line, ttlMs: 0 } as const;
         });
         const { compares } = guarded(planOf(entries, stored, true), {
           prefix,
@@ -282,7 +282,6 @@ describe("raftkv config apply and show", () => {
       value: Buffer.from("1"),
       line: 1,
       ttlMs: 0,
-      isRepeated: false,
     } as const;
     const busyKeys = new Set(["beside/cache/heartbeat"]);
     const { compares } = guarded(planOf([entry], stored, true), {

@@ -3,7 +3,6 @@ import { expect } from "chai";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { startCluster } from "@raftkv/kit/cluster";
 import { repeatedField } from "../../dist/input/repeated-field.js";
-import { SeenKeys } from "../../dist/input/seen-keys.js";
 import { linesOf } from "../../dist/input/lines.js";
 import { PATIENTLY, raftkv } from "../support/captured.js";
 
@@ -122,19 +121,14 @@ describe("input that somebody edited or saved on Windows", () => {
       });
     }
 
-    it("warns of a repeated key, even if one is in base64, and keeps the later value", async () => {
+    it("keeps the later value of a repeated key, even if one is in base64", async () => {
       const again = '{"key":null,"keyBase64":"YQ==","value":"3","lease":null}';
       expect(await run(["import", "--batch", "1"], exportOf(good, entry("b", "2"), again))).to.deep.equal({
         code: 0,
-        err: "warning: line 4 has the same key as line 2: the later value wins\n",
-        out: "imported 2 keys\n",
+        err: "",
+        out: "imported 3 keys\n",
       });
       expect(await stored()).to.deep.equal([entry("a", "3"), entry("b", "2")]);
-    });
-
-    it("names ten repeated keys, and counts the rest", async () => {
-      const { err } = await run(["import"], exportOf(...Array.from({ length: 13 }, () => good)));
-      expect(err.split("\n").slice(10)).to.deep.equal(["warning: 12 lines in all repeat a key", ""]);
     });
 
     it("only warns if the header's count is wrong but the end line's is right", async () => {
@@ -202,12 +196,5 @@ describe("the parts that read an export", () => {
       null,
     );
     expect(repeatedField('{"a":{"b":"\\\\"},"\\u0061" :2}')).to.equal("a");
-  });
-
-  it("SeenKeys finds every key again after its table has grown", () => {
-    const seen = new SeenKeys();
-    const keys = Array.from({ length: 5_000 }, (_, at) => Buffer.from(`k${at}`));
-    expect(new Set(keys.map((key, at) => seen.add(key, at + 1)))).to.deep.equal(new Set([null]));
-    expect(keys.map((key) => seen.add(key, 9_999))).to.deep.equal(keys.map((_, at) => at + 1));
   });
 });

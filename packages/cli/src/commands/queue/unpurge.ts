@@ -153,7 +153,7 @@ function lifetimesAt({ client, timeoutMs }: Session, prefix: string, revision: n
 function importEntry(name: string, value: Uint8Array, lifetimes: Lifetimes) {
   const key = Buffer.from(name);
   const ttlMs = lifetimes.remainingMs({ key, lease: 0, modRevision: 0 });
-  return { kind: "entry", key, value: Buffer.from(value), ttlMs, line: 0, isRepeated: false } as const;
+  return { kind: "entry", key, value: Buffer.from(value), ttlMs, line: 0 } as const;
 }
 
 /** Yields the events of each revision that has only deleted keys, in key order. */
