@@ -1,5 +1,7 @@
 import type { Argv } from "yargs";
 import type { Chosen, Heading } from "@raftkv/base/command";
+import { syntaxOf } from "./input/syntax.js";
+import { oneOf } from "./input/usage-errors.js";
 
 /** Registers a command with the parser. */
 export type Build = (parser: Argv, chosen: Chosen, heading: Heading) => Argv;
@@ -130,8 +132,19 @@ export async function loadCommands(wanted: string, chosen: Chosen): Promise<(par
       // The other commands are only listed. A single command registers itself, and a group only its subcommands.
       if (build === undefined) parser.command(usage, describe, (command) => command);
       else if (!isGroup) build(parser, chosen, heading);
-      else parser.command(usage, describe, (command) => build(command, chosen, heading));
+      else
+        parser.command(
+          usage,
+          describe,
+          withSubcommands(name, (command) => build(command, chosen, heading)),
+        );
     }
     return parser;
   };
+}
+
+/** Makes a group refuse a line that names none of its subcommands, and list them. */
+function withSubcommands(name: string, define: (parser: Argv) => Argv): (parser: Argv) => Argv {
+  const names = oneOf([...syntaxOf(define).commands.keys()]);
+  return (parser) => define(parser).demandCommand(1, `${name} needs a command: ${names}`);
 }

@@ -6,7 +6,7 @@ import { withClient } from "../connect/cluster-request.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
 import { readPointOf, readPointOptions, revisionOf } from "../connect/read-point.js";
 import type { ReadPointArguments } from "../connect/read-point.js";
-import { namedCluster, stoppedHint } from "../connect/endpoints.js";
+import { namedCluster } from "../connect/endpoints.js";
 import { requireAccess, requireOneCluster, readNodeRows } from "../connect/node-table.js";
 import type { NodeRow } from "../connect/node-table.js";
 import { wholeNumber } from "../input/numbers.js";
@@ -15,7 +15,7 @@ import { historyCommand } from "./admin/history.js";
 import { leasesCommand } from "./admin/leases.js";
 import { resumeExpiryCommand } from "./admin/resume-expiry.js";
 import { clusterOptions, requiredOperand, timeoutOption } from "../input/shared-options.js";
-import { nodeAccess } from "../connect/node-access.js";
+import { nodeAccess, unavailable } from "../connect/node-access.js";
 
 /** Asks each node for its status. `hash` also asks for hashes: of the current state if true, or at a revision. */
 async function readMemberRows(
@@ -44,13 +44,9 @@ function requireAllSucceeded(
   const failedRows = rows.filter(({ reason }) => reason !== null);
   for (const { name, endpoint, reason } of failedRows) context.err.write(`${name ?? endpoint}: ${reason}\n`);
   if (failedRows.length === 0) return;
-  const hint = stoppedHint(argv.endpoints, context.env, context.cwd);
+
   const names = failedRows.map(({ name, endpoint }) => name ?? endpoint).join(", ");
-  throw new CliError(
-    "UNAVAILABLE",
-    EXIT.unavailable,
-    `failed on ${names}${hint === null ? "" : `; ${hint}`}`,
-  );
+  throw unavailable(context, argv, `failed on ${names}`);
 }
 
 async function checkpoint(context: Context, argv: ClusterOptions): Promise<ExitCode> {
@@ -205,6 +201,5 @@ export function register(parser: Argv, chosen: Chosen): Argv {
           .example("$0 admin hash --revision 1000", "compare the keys at one revision, while writes continue")
           .example("$0 admin hash --json", "an array with one object per node"),
       chosen.runs(hash),
-    )
-    .demandCommand(1, "admin needs a command: checkpoint, compact, hash, history, leases or resume-expiry");
+    );
 }

@@ -113,6 +113,5 @@ export function register(parser: Argv, chosen: Chosen): Argv {
           )
           .example("$0 backup accept", "after all members have got a new key or location"),
       chosen.runs(accept),
-    )
-    .demandCommand(1, "backup needs a command: list, changes, fetch, verify, restore or accept");
+    );
 }

@@ -239,6 +239,5 @@ export function register(parser: Argv, chosen: Chosen): Argv {
         if (failures.length > 0) throw failures[0];
         return EXIT.done;
       }),
-    )
-    .demandCommand(1, "cluster needs a command: start, status, stop, kill or start-node");
+    );
 }

@@ -12,5 +12,5 @@ export function register(parser: Argv, chosen: Chosen): Argv {
   );
   for (const command of [applyCommand, showCommand, watchCommand, runCommand, statusCommand])
     built = command(built, chosen);
-  return built.demandCommand(1, "config needs a command: apply, show, watch, run or status");
+  return built;
 }

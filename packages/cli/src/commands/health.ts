@@ -4,7 +4,7 @@ import type { Chosen, Context, ExitCode, Heading } from "@raftkv/base/command";
 import { CliError, EXIT } from "@raftkv/base/command";
 import { judgeNode } from "../connect/node-health.js";
 import type { Health } from "../connect/node-health.js";
-import { namedCluster, stoppedHint } from "../connect/endpoints.js";
+import { namedCluster } from "../connect/endpoints.js";
 import { requireAccess, requireOneCluster, readNodeRows } from "../connect/node-table.js";
 import type { NodeRow } from "../connect/node-table.js";
 import { throughOf, warningsOf } from "../connect/node-warnings.js";
@@ -13,7 +13,7 @@ import { sayJson, sayTable } from "../output/output.js";
 import { markSetupFounded } from "../setup/keep-current.js";
 import { clusterOptions, flagOption } from "../input/shared-options.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
-import { nodeAccess } from "../connect/node-access.js";
+import { nodeAccess, unavailable } from "../connect/node-access.js";
 
 /** Returns a line for each node that could be asked only through another one. */
 function detours(nodes: readonly NodeRow[]): string[] {
@@ -73,8 +73,7 @@ async function run(
   }
   if (rows.some((row) => row.reachable))
     throw new CliError("NOT_READY", EXIT.negative, `not ready: ${notReady.join(", ")}`);
-  const hint = stoppedHint(argv.endpoints, context.env, context.cwd);
-  throw new CliError("UNAVAILABLE", EXIT.unavailable, `no node answers${hint === null ? "" : `; ${hint}`}`);
+  throw unavailable(context, argv, "no node answers");
 }
 
 export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {

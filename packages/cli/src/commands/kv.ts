@@ -17,8 +17,5 @@ export function register(parser: Argv, chosen: Chosen): Argv {
   commands.push(historyCommand, undoCommand, undeleteCommand, revertCommand, usageCommand);
   let built = parser.usage("$0 kv <command>\n\nReads, writes and watches keys.");
   for (const command of commands) built = command(built, chosen);
-  return built.demandCommand(
-    1,
-    "kv needs a command: put, get, del, incr, range, watch, txn, history, undo, undelete, revert or usage",
-  );
+  return built;
 }

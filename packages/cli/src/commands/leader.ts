@@ -27,6 +27,5 @@ export function register(parser: Argv, chosen: Chosen): Argv {
           .option("to", textOption("the member that should become leader", "chosen by the leader"))
           .example("$0 leader transfer --to n2", "before maintenance on the leader's machine"),
       chosen.runs(transfer),
-    )
-    .demandCommand(1, "leader needs a command: transfer");
+    );
 }

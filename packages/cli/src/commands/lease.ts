@@ -206,6 +206,5 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       "list all leases and their owners",
       (command) => clusterOptions(command).example("$0 lease list", "one row per lease"),
       chosen.runs(list),
-    )
-    .demandCommand(1, "lease needs a command: grant, revoke, keep-alive, ttl or list");
+    );
 }

@@ -233,6 +233,5 @@ export function register(parser: Argv, chosen: Chosen): Argv {
           )
           .example("$0 member replace n3", "then start n3 with an empty directory"),
       chosen.runs(replace),
-    )
-    .demandCommand(1, "member needs a command: list, add, promote, update, remove or replace");
+    );
 }

@@ -180,34 +180,31 @@ export function plainStart(context: Context, words: readonly string[]): Action |
 }
 
 export function register(parser: Argv, chosen: Chosen): Argv {
-  return parser
-    .usage("$0 node <command>\n\nRuns one node in this process.")
-    .command(
-      "start",
-      "run a node until it is stopped",
-      (command) =>
-        withSettings(command)
-          .option("check", flagOption("validate the settings and the data directory, then exit"))
-          .epilogue(
-            `Every setting is also an environment variable (${environmentNameOf("dataDir")} for --data-dir, but ` +
-              "FSM_SYNC_MODE has no prefix) and a key in the --config file (data-dir). A flag overrides the " +
-              "variable, and the variable overrides the file. --help-all lists every setting.",
-          )
-          .example(
-            "$0 node start --name n1 --data-dir data/n1 --auto --listen-client 127.0.0.1:7401 " +
-              "--listen-peer 127.0.0.1:7501 --initial-cluster n1=127.0.0.1:7501",
-            "create a single-node cluster",
-          )
-          .example(
-            "FSM_SYNC_MODE=sync $0 node start --name n1 --data-dir data/n1 " +
-              "--listen-client 127.0.0.1:7401 --listen-peer 127.0.0.1:7501",
-            "restart that node, syncing every write to the store",
-          )
-          .example(
-            "$0 node start --config /etc/raftkv/n1.yaml --check",
-            "check a config file without starting the node",
-          ),
-      chosen.runs((context, argv) => startAction(context, argv)()),
-    )
-    .demandCommand(1, "node needs a command: start");
+  return parser.usage("$0 node <command>\n\nRuns one node in this process.").command(
+    "start",
+    "run a node until it is stopped",
+    (command) =>
+      withSettings(command)
+        .option("check", flagOption("validate the settings and the data directory, then exit"))
+        .epilogue(
+          `Every setting is also an environment variable (${environmentNameOf("dataDir")} for --data-dir, but ` +
+            "FSM_SYNC_MODE has no prefix) and a key in the --config file (data-dir). A flag overrides the " +
+            "variable, and the variable overrides the file. --help-all lists every setting.",
+        )
+        .example(
+          "$0 node start --name n1 --data-dir data/n1 --auto --listen-client 127.0.0.1:7401 " +
+            "--listen-peer 127.0.0.1:7501 --initial-cluster n1=127.0.0.1:7501",
+          "create a single-node cluster",
+        )
+        .example(
+          "FSM_SYNC_MODE=sync $0 node start --name n1 --data-dir data/n1 " +
+            "--listen-client 127.0.0.1:7401 --listen-peer 127.0.0.1:7501",
+          "restart that node, syncing every write to the store",
+        )
+        .example(
+          "$0 node start --config /etc/raftkv/n1.yaml --check",
+          "check a config file without starting the node",
+        ),
+    chosen.runs((context, argv) => startAction(context, argv)()),
+  );
 }

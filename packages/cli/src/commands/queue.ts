@@ -140,6 +140,5 @@ export function register(parser: Argv, chosen: Chosen): Argv {
           .positional("to", { type: "string", describe: "its last revision" })
           .example("$0 queue unpurge mail 8812 8815", "as the purge has printed it"),
       chosen.runs(async (context, argv) => (await import("./queue/unpurge.js")).unpurge(context, argv)),
-    )
-    .demandCommand(1, "queue needs a command, such as list, status, jobs, add, retry or pause");
+    );
 }

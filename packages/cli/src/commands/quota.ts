@@ -160,6 +160,5 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       (command) =>
         targetOptions(command).example("$0 quota remove user reports", "the user is unlimited again"),
       chosen.runs(remove),
-    )
-    .demandCommand(1, "quota needs a command: set, list or remove");
+    );
 }

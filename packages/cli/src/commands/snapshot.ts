@@ -89,6 +89,5 @@ export function register(parser: Argv, chosen: Chosen): Argv {
             "the same, without a settings file",
           ),
       chosen.runs(restore),
-    )
-    .demandCommand(1, "snapshot needs a command: save, inspect or restore");
+    );
 }

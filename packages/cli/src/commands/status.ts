@@ -1,7 +1,7 @@
 import type { Argv } from "yargs";
 import type { Chosen, Context, ExitCode, Heading } from "@raftkv/base/command";
-import { CliError, EXIT } from "@raftkv/base/command";
-import { namedCluster, stoppedHint } from "../connect/endpoints.js";
+import { EXIT } from "@raftkv/base/command";
+import { namedCluster } from "../connect/endpoints.js";
 import { requireAccess, requireOneCluster, readNodeRows } from "../connect/node-table.js";
 import type { NodeRow } from "../connect/node-table.js";
 import { backupLines, warningsOf } from "../connect/node-warnings.js";
@@ -9,7 +9,7 @@ import { requireOneProcess } from "../connect/one-process.js";
 import { fitsTerminal, sayColumns, sayJson, sayTable } from "../output/output.js";
 import type { Cell } from "../output/output.js";
 import { endpointOptions, flagOption, jsonOption, timeoutOption } from "../input/shared-options.js";
-import { nodeAccess } from "../connect/node-access.js";
+import { nodeAccess, unavailable } from "../connect/node-access.js";
 
 const HEADS = ["name", "client", "role", "term", "commit", "applied", "revision", "hash"];
 const HASH_DIGITS = 16;
@@ -112,9 +112,7 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
       requireOneCluster(rows, wanted);
       await requireOneProcess(rows, access);
       if (rows.some((row) => row.reachable)) return EXIT.done;
-      const hint = stoppedHint(argv.endpoints, context.env, context.cwd);
-      const message = `no node answers${hint === null ? "" : `; ${hint}`}`;
-      throw new CliError("UNAVAILABLE", EXIT.unavailable, message);
+      throw unavailable(context, argv, "no node answers");
     }),
   );
 }

@@ -22,8 +22,5 @@ const COMMANDS = [
 export function register(parser: Argv, chosen: Chosen): Argv {
   let built = parser.usage("$0 stream <command>\n\nA stream is an ordered list of records, numbered from 0.");
   for (const command of COMMANDS) built = command(built, chosen);
-  return built.demandCommand(
-    1,
-    "stream needs a command: append, read, list, info, create, trim, fence, delete or serve",
-  );
+  return built;
 }

@@ -5,12 +5,12 @@ import type { Chosen, Context, ExitCode, Heading } from "@raftkv/base/command";
 import { CliError, EXIT } from "@raftkv/base/command";
 import type { ClusterOptions } from "../connect/cluster-request.js";
 import { parseDuration } from "../input/duration.js";
-import { findEndpoints, namedCluster, stoppedHint } from "../connect/endpoints.js";
+import { namedCluster } from "../connect/endpoints.js";
 import { requireOneCluster } from "../connect/node-table.js";
 import { say, sayJson } from "../output/output.js";
 import { endWithReader } from "../output/reader-gone.js";
-import { awaitNewPassword, findLogin, latestLogin } from "../connect/login.js";
-import { findTls, latestTls } from "../connect/tls-options.js";
+import { awaitNewPassword, latestLogin } from "../connect/login.js";
+import { latestTls } from "../connect/tls-options.js";
 import { clientFiguresOf, clientLines } from "../top/clients.js";
 import { figuresOf } from "../top/figures.js";
 import { Sampler } from "../top/sample.js";
@@ -19,6 +19,7 @@ import { Screen } from "../top/screen.js";
 import { viewLines } from "../top/view.js";
 import type { ViewSize } from "../top/view.js";
 import { clusterOptions, flagOption, timeoutOption } from "../input/shared-options.js";
+import { nodeAccess, unavailable } from "../connect/node-access.js";
 
 interface TopOptions extends ClusterOptions {
   readonly interval: string;
@@ -37,11 +38,9 @@ interface View<Figures> {
 
 /** Returns a function that samples the nodes. It picks up rotated certificates and passwords from their files. */
 async function createSampler(context: Context, argv: TopOptions): Promise<TakeSample> {
-  const timeoutMs = parseDuration("--timeout", argv.timeout);
-  const endpoints = findEndpoints(argv.endpoints, context.env, context.cwd);
-  let tls = findTls(argv, context);
-  let login = await findLogin(argv, context);
-  const sampler = new Sampler(endpoints, timeoutMs, tls, login);
+  const { access, endpoints } = await nodeAccess(context, argv);
+  let { login, tls } = access;
+  const sampler = new Sampler(endpoints, access.timeoutMs, tls, login);
   let hasWorked = false;
   return async function take(signal) {
     tls = latestTls(argv, context, tls);
@@ -97,8 +96,7 @@ async function takeAnsweredSample(
     namedCluster(argv, context.env),
   );
   if (sample.some(({ row }) => row.reachable)) return sample;
-  const hint = stoppedHint(argv.endpoints, context.env, context.cwd);
-  throw new CliError("UNAVAILABLE", EXIT.unavailable, `no node answers${hint === null ? "" : `; ${hint}`}`);
+  throw unavailable(context, argv, "no node answers");
 }
 
 /** Shows the live view until the user quits or a signal arrives. It keeps running while the cluster is down. */

@@ -179,6 +179,5 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       chosen.runs((context, argv) =>
         dump(context, argv.dir, argv.from === undefined ? 0 : wholeNumber("--from", argv.from, 1), argv.json),
       ),
-    )
-    .demandCommand(1, "wal needs a command: verify or dump");
+    );
 }

@@ -36,8 +36,7 @@ export function explainUnknown(unknown: string, command: string, help: string): 
   const subcommands = listedCommands(command, help);
   // After an unknown command the other arguments are meaningless, so only the command is reported.
   if (positional !== undefined && subcommands.length > 0) {
-    const allowed = subcommands.join(", ").replace(/, ([^,]*)$/, " or $1");
-    return `unknown command: ${positional}${hintFor(command, positional) ?? `; use ${allowed}`}`;
+    return `unknown command: ${positional}${hintFor(command, positional) ?? `; use ${oneOf(subcommands)}`}`;
   }
   if (positional !== undefined && SETS_PASSWORD.test(command))
     return "too many arguments: enter the password at the prompt, or use --new-password-file";
@@ -69,4 +68,9 @@ function hintFor(command: string, unknown: string): string | null {
 
 function listedCommands(command: string, help: string): readonly string[] {
   return [...help.matchAll(new RegExp(`^ +${command} ([\\w-]+)`, "gm"))].map((match) => match[1] ?? "");
+}
+
+/** Lists alternatives, as in `a, b or c`. */
+export function oneOf(words: readonly string[]): string {
+  return words.join(", ").replace(/, ([^,]*)$/, " or $1");
 }

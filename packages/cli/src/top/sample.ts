@@ -19,9 +19,7 @@ export interface NodeSample {
 
 async function sampleNode(
   row: NodeRow,
-  timeoutMs: number,
-  tls: Tls | null,
-  login: Login | null,
+  { login = null, timeoutMs, tls = null }: Question,
 ): Promise<NodeSample> {
   const found = row.reachable ? await probeMetrics(row.route, timeoutMs, tls, login) : null;
   const metrics = found?.ok === true ? new MetricsText(found.value) : null;
@@ -63,8 +61,7 @@ export class Sampler {
     const rows = await readNodeRows(this.#endpoints, question);
     requireAccess(rows);
     if (rows.some(({ reachable }) => reachable)) this.#endpoints = this.#nextEndpoints(rows);
-    if (!ofClients)
-      return Promise.all(rows.map((row) => sampleNode(row, this.#timeoutMs, this.#tls, this.#login)));
+    if (!ofClients) return Promise.all(rows.map((row) => sampleNode(row, question)));
     return Promise.all(
       rows.map(async (row) => {
         const clients = await probeClients(row, question);

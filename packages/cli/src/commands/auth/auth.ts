@@ -119,6 +119,5 @@ export function register(parser: Argv, chosen: Chosen): Argv {
           .option("json", jsonOption)
           .example("$0 auth reset-root --data-dir /var/lib/raftkv/n1", "then start the node as usual"),
       chosen.runs(resetRoot),
-    )
-    .demandCommand(1, "auth needs a command: enable, disable, status, whoami or reset-root");
+    );
 }

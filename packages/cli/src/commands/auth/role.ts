@@ -167,6 +167,5 @@ export function register(parser: Argv, chosen: Chosen): Argv {
           "also revokes the role from its users",
         ),
       chosen.runs((context, argv) => change(context, argv, "deleteRole")),
-    )
-    .demandCommand(1, "role needs a command: add, list, show, allow, deny or delete");
+    );
 }

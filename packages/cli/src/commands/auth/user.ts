@@ -129,6 +129,5 @@ export function register(parser: Argv, chosen: Chosen): Argv {
         await withAuth(context, argv, (auth, options) => auth.deleteUser(user, options));
         return sayDone(context, argv.json, `deleted user ${user}`, { user });
       }),
-    )
-    .demandCommand(1, "user needs a command: add, list, show, passwd, grant, revoke or delete");
+    );
 }

@@ -13,7 +13,7 @@ import { resumed } from "./resumed.js";
 import type { AskAgain } from "./resumed.js";
 import { snapshotTarget } from "./target.js";
 import { withLoginHint } from "../../connect/login.js";
-import { nodeAccess } from "../../connect/node-access.js";
+import { nodeAccess, unavailable } from "../../connect/node-access.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
 
 export interface SaveArguments extends ClusterOptions {
@@ -86,12 +86,7 @@ async function requestSnapshot(
       return { response: responseOrReason, address: route.address, askAgain: askAgainAlong(route, question) };
     reasons.push(`${route.member ?? route.address}: ${responseOrReason}`);
   }
-  const hint = stoppedHint(argv.endpoints, context.env, context.cwd);
-  throw new CliError(
-    "UNAVAILABLE",
-    EXIT.unavailable,
-    `no node provided a snapshot: ${reasons.join(" | ")}${hint === null ? "" : `; ${hint}`}`,
-  );
+  throw unavailable(context, argv, `no node provided a snapshot: ${reasons.join(" | ")}`);
 }
 
 interface Access {
