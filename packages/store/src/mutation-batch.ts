@@ -64,7 +64,7 @@ export class MutationBatch {
   readonly #pendingLeaseKeys = new Map<number, number>();
   /** The index of the next change within its revision. */
   #sub = 0;
-  /** Whether the current transaction has allocated its revision, through a change or `takeRevision`. */
+  /** Whether the current transaction has allocated its revision. */
   #hasRevision = false;
   /** The store's revision before this batch, or null if the changes are not to be reported. */
   #reportAfterRevision: number | null = null;
@@ -196,14 +196,6 @@ export class MutationBatch {
     return changes;
   }
 
-  /** Allocates a revision for the transaction, even if it changes no key. */
-  takeRevision(): void {
-    if (this.#hasRevision) return;
-    this.#hasRevision = true;
-    this.#position.revision += 1;
-    this.#target.emptyRevisions.add(this.#position.revision, this.#position.revision);
-  }
-
   /** Raises the revision in an entry that changes no key. The skipped revisions are recorded as empty. */
   raiseRevision(revision: number): void {
     const { emptyRevisions, position } = this.#target;
@@ -236,9 +228,9 @@ export class MutationBatch {
   #change(put: PlacedPut, isPut: boolean, lease: number): number {
     const { latest, memtables, queue, marks, collectable } = this.#target;
     const position = this.#position;
-    // The first change allocates the revision. If `takeRevision` has done so, the revision no longer counts as empty.
+    // The first change allocates the revision.
     if (!this.#hasRevision) position.revision += 1;
-    else if (this.#sub === 0) this.#target.emptyRevisions.dropLast();
+
     this.#hasRevision = true;
     if (collectable.size > 0) collectable.delete(nameOf(put));
     const { lease: leaseBefore, modRevision: revisionBefore, version: versionBefore } = latest.before;

@@ -1,6 +1,4 @@
 export { checkInvariants } from "./check.js";
-export { EntriesLostError } from "./commit-index.js";
-export type { EntrySizes } from "./entry-sizes.js";
 export type { Proposal, RaftEvent } from "./event.js";
 export { formatConfiguration, formatStatus } from "./format-status.js";
 export { InvariantViolation, invariant, unreachable } from "./invariant.js";

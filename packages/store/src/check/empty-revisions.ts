@@ -25,12 +25,6 @@ export class EmptyRevisions {
     else this.#spans.push([first, last]);
   }
 
-  /** Removes the highest revision, which has turned out to have a change. */
-  dropLast(): void {
-    const [first, last] = this.#spans.pop() ?? [0, 0];
-    this.add(first, last - 1);
-  }
-
   /** Returns the first non-empty revision at or above `revision`. */
   skip(revision: number): number {
     const spans = this.#spans;

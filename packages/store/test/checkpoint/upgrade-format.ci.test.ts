@@ -111,20 +111,6 @@ describe("Store.open on a store of an older format", () => {
     await store.close();
   });
 
-  it("S13: takeRevision uses one revision, with or without a change, as in earlier releases", async () => {
-    const store = await openWithGroup(join(await makeDirectory(), "1"));
-    const batch = store.beginBatch();
-    for (let index = 1; index <= 4; index++) {
-      batch.beginEntry(index, 1);
-      batch.takeRevision();
-      if (index === 2) batch.put(Buffer.from("a"), Buffer.from("v"));
-    }
-    await store.applyMutationsRaft(batch);
-    const { changes, nextRevision } = await store.changes(1, NO_LIMIT);
-    expect([...changes.map(({ revision }) => revision), nextRevision]).to.deep.equal([2, 5]);
-    await store.close();
-  });
-
   it("S3: leaves the complete old or new store if any step of the conversion fails", async () => {
     const original = await storeOf(5);
     // Each round fails one step later, until the checkpoint of the new format is in place.
