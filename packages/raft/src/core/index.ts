@@ -1,6 +1,4 @@
-export { checkInvariants } from "./check.js";
 export type { Proposal, RaftEvent } from "./event.js";
-export { formatConfiguration, formatStatus } from "./format-status.js";
 export { InvariantViolation, invariant, unreachable } from "./invariant.js";
 export type * from "./messages.js";
 export { configurationEntryBytes, decodeConfiguration, encodeConfiguration } from "./configuration-body.js";

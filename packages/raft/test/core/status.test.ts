@@ -1,7 +1,8 @@
 import { expect } from "chai";
-import { formatStatus, logIndex, serverId } from "../../dist/core/index.js";
+import { logIndex, serverId } from "../../dist/core/index.js";
 import { Cluster, ELECTION_TICKS, HEARTBEAT_TICKS, configurationOf } from "./support/cluster.js";
 import { TICK_MICROS } from "./support/server.js";
+import { formatStatus } from "./support/format-status.js";
 
 const LEASE = { electionTimeoutMicros: ELECTION_TICKS * TICK_MICROS, marginPercent: 25 };
 

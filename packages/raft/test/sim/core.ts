@@ -1,11 +1,11 @@
 import { loadWal, REAL_WAL } from "./wal-module.js";
 import type { WalModule } from "./wal-module.js";
-import type { Raft, checkInvariants, configurationEntryBytes } from "../../dist/core/index.js";
+import type { Raft, configurationEntryBytes } from "../../dist/core/index.js";
 
 /** The code under test, which is the real core and log or a mutant of either. */
 export interface CoreModule {
   readonly Raft: typeof Raft;
-  readonly checkInvariants: typeof checkInvariants;
+
   readonly configurationEntryBytes: typeof configurationEntryBytes;
   readonly wal: WalModule;
 }

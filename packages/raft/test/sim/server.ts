@@ -17,6 +17,7 @@ import type { Request } from "./requests.js";
 import { Snapshots } from "./snapshots.js";
 import { Store } from "./store.js";
 import { logIndex, term as asTerm } from "../../dist/index.js";
+import { checkInvariants } from "../core/support/check.js";
 
 interface Arrived {
   readonly event: RaftEvent<Command>;
@@ -285,7 +286,7 @@ export class SimServer {
     this.#checkpoints = new Checkpoints(context, observer, this.#random, this);
     this.#checkpoints.run(isAlive);
     this.status = this.core.status();
-    module.checkInvariants(this.status, null);
+    checkInvariants(this.status, null);
     observer.started(this, this.status, recovered);
     this.#tickLater(bootEpoch, this.#random.fraction());
   }
@@ -339,7 +340,7 @@ export class SimServer {
     if (event.kind === "compacted") this.#compacted(event.index);
     const after = core.status();
     this.status = after;
-    this.#around.module.checkInvariants(after, before);
+    checkInvariants(after, before);
     this.#around.observer.stepped(this, event, before, after);
   }
 

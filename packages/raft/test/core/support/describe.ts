@@ -1,6 +1,7 @@
-import { formatConfiguration, unreachable } from "../../../dist/core/index.js";
+import { unreachable } from "../../../dist/core/index.js";
 import type { Message, Ready, TermRun } from "../../../dist/core/index.js";
 import type { Server, Word } from "./server.js";
+import { formatConfiguration } from "./format-status.js";
 
 /** One message as a line of a transcript. */
 export function describeMessage(message: Message): string {

@@ -1,8 +1,9 @@
-import { formatStatus, logIndex, serverId } from "../../../dist/core/index.js";
+import { logIndex, serverId } from "../../../dist/core/index.js";
 import type { MemberChange, Message, MembershipChange } from "../../../dist/core/index.js";
 import { Cluster, configurationOf } from "./cluster.js";
 import type { ClusterOptions } from "./cluster.js";
 import { describeMessage, describeReady } from "./describe.js";
+import { formatStatus } from "./format-status.js";
 
 /**
  * Runs an interaction script: commands at the start of a line, what they lead to indented below. Comments begin with #.

@@ -1,9 +1,4 @@
-import {
-  Raft,
-  checkInvariants,
-  configurationEntryBytes,
-  encodeConfiguration,
-} from "../../../dist/core/index.js";
+import { Raft, configurationEntryBytes, encodeConfiguration } from "../../../dist/core/index.js";
 import type {
   LogIndex,
   Message,
@@ -19,6 +14,7 @@ import type {
   Term,
 } from "../../../dist/core/index.js";
 import type { Disk, Entry, PendingWrite } from "./disk.js";
+import { checkInvariants } from "./check.js";
 
 /** A proposal whose body is a word. */
 export interface Word extends Proposal {

@@ -1,7 +1,7 @@
-import { invariant } from "./invariant.js";
-import { isJoint, isMember } from "./membership-change.js";
-import { isVoter } from "./quorum.js";
-import type { ProgressStatus, RaftStatus } from "./status.js";
+import { invariant } from "../../../dist/core/invariant.js";
+import { isJoint, isMember } from "../../../dist/core/membership-change.js";
+import { isVoter } from "../../../dist/core/quorum.js";
+import type { ProgressStatus, RaftStatus } from "../../../dist/core/status.js";
 
 /**
  * Checks one server's invariants, on a single state and across two consecutive states. Tests and the simulator call it

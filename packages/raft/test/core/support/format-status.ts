@@ -1,5 +1,5 @@
-import type { ProgressStatus, RaftStatus } from "./status.js";
-import type { Configuration } from "./types.js";
+import type { ProgressStatus, RaftStatus } from "../../../dist/core/status.js";
+import type { Configuration } from "../../../dist/core/types.js";
 
 /** Formats a server's status as a few readable lines. `nowMicros` is on the clock passed to `Raft.step`. */
 export function formatStatus(status: RaftStatus, nowMicros: number | null = null): string {
