@@ -1,5 +1,5 @@
 // `raftkv import` writes the keys and streams of an export, or of etcdctl's JSON, into the cluster. The imports from a
-// running etcd (--from-etcd) and from configuration files (--format) are in migration/ and formats/.
+// running etcd (--from-etcd) and from configuration files (--format) are in migration/ and import-format.ts.
 import type { Client } from "@raftkv/client";
 import type { Argv } from "yargs";
 import type { Chosen, Context, ExitCode, Heading } from "@raftkv/base/command";
@@ -11,7 +11,7 @@ import { contentsOf } from "../export/export-format.js";
 import { exportOfEtcdJson } from "../export/etcd-json.js";
 import { BATCH_KEYS, KeyBatches } from "../export/key-batches.js";
 import type { KeyImport, RecordImport } from "../export/key-import.js";
-import type { FormatArguments } from "../formats/command.js";
+import type { FormatArguments } from "./import-format.js";
 import { FORMATS } from "../formats/formats.js";
 import { BUMP_REVISION, bumpOf, floorBeyond, fromEtcdOptions, wantsEtcd } from "../migration/options.js";
 import type { FromEtcdArguments } from "../migration/options.js";
@@ -114,7 +114,7 @@ async function run(context: Context, argv: ImportArguments): Promise<ExitCode> {
     if (bumpOf(argv) !== null && input.kind?.id !== "etcd-json")
       throw usageError("--bump-revision requires --from-etcd, or the output of `etcdctl get -w json`");
     if (argv.format !== undefined) {
-      await (await import("../formats/command.js")).importFormat(context, argv, input, keysMax);
+      await (await import("./import-format.js")).importFormat(context, argv, input, keysMax);
       return EXIT.done;
     }
     const lines = await exportLinesOf(input, (text) => context.err.write(`warning: ${text}\n`));

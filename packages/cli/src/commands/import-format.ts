@@ -15,8 +15,8 @@ import { withSlash } from "../input/key-arguments.js";
 import type { NamedInput } from "../input/named-input.js";
 import { say, sayChunk, sayJson } from "../output/output.js";
 import { ProgressBar } from "../output/progress-bar.js";
-import type { Format } from "./formats.js";
-import { readEntries } from "./read-entries.js";
+import type { Format } from "../formats/formats.js";
+import { readEntries } from "../formats/read-entries.js";
 
 const NO_VALUE = Buffer.alloc(0);
 
