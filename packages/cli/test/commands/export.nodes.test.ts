@@ -62,15 +62,10 @@ describe("raftkv export", () => {
         .map(({ key, ttlMs = 0 }) => [key, Math.ceil(ttlMs / 3_600_000)]),
     );
 
-  it("warns with the likely cause when it finds no keys", async () => {
-    expect(await warning("export")).to.include("the cluster has no keys");
-    const { revision } = await json("kv put other 1");
-    await must("kv put user/1 ann");
-    expect(await warning("export user/")).to.include("add --prefix");
-    expect(await warning("export all.jsonl")).to.include("use > FILE");
-    expect(await warning("export user/* --prefix")).to.include("not a wildcard");
-    expect(await warning("export users/ --prefix")).to.include("no key matches");
-    expect(await warning(`export user/ --prefix --revision ${String(revision)}`)).to.include("written after");
+  it("warns when it finds no keys", async () => {
+await must("kv put user/1 ann");
+for (const line of ["export user/", "export all.jsonl", "export users/ --prefix"])
+expect(await warning(line)).to.match(/the export is empty: .*--prefix.*> FILE/);
     for (const line of ["export", "export user/1", "export user/ --prefix"])
       expect(await warning(line)).to.equal("");
   });

@@ -110,7 +110,7 @@ describe("raftkv import --format", () => {
       for (const [how, save] of Object.entries(SAVED)) {
         const input = save(text);
         expect(keysIn(await must(`import --format ${format} --dry-run`, { input })), how).to.deep.equal(keys);
-        expect((await run(["import"], { input })).err, how).to.contain(`--format ${format}`);
+        expect((await run(["import"], { input })).err, how).to.contain("needs --format env|json");
       }
       expect(await must("export")).to.equal(before);
     });

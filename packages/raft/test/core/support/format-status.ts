@@ -18,7 +18,7 @@ export function formatStatus(status: RaftStatus, nowMicros: number | null = null
       `  handing over to ${transfer.to} for ${transfer.elapsedTicks} ticks${transfer.asked ? ", asked it to campaign" : ""}`,
     );
   }
-  if (status.leaseEndMicros !== null) lines.push(`  lease ${until(status.leaseEndMicros, nowMicros)}`);
+  if (status.leaseEndMicros !== null) lines.push(`  lease ${leaseEnd(status.leaseEndMicros, nowMicros)}`);
   if (incomingSnapshot !== null) {
     lines.push(`  awaits a snapshot up to entry ${incomingSnapshot.index} from ${incomingSnapshot.from}`);
   }
@@ -54,7 +54,7 @@ function formatProgress(progress: ProgressStatus): string {
   return parts.join(", ");
 }
 
-function until(endMicros: number, nowMicros: number | null): string {
+function leaseEnd(endMicros: number, nowMicros: number | null): string {
   if (nowMicros === null) return `until ${endMicros} µs`;
   return endMicros > nowMicros ? `for ${endMicros - nowMicros} µs more` : "ended";
 }
