@@ -50,11 +50,11 @@ function requireAllSucceeded(
 }
 
 async function checkpoint(context: Context, argv: ClusterOptions): Promise<ExitCode> {
-  const { login, timeoutMs, tls } = (await nodeAccess(context, argv)).access;
+  const { access } = await nodeAccess(context, argv);
   const nodes = await readMemberRows(context, argv, false);
   const rows = await Promise.all(
     nodes.map(async ({ endpoint, name, reachable, reason, route }) => {
-      const reply = reachable ? await postCheckpoint(route, timeoutMs, tls, login) : null;
+      const reply = reachable ? await postCheckpoint(route, access) : null;
       if (reply?.ok === false) requireAccess([reply]);
       return {
         name,

@@ -16,7 +16,7 @@ import { toEtcdOptions } from "../migration/options.js";
 import type { ToEtcdArguments } from "../migration/options.js";
 import { requireReader } from "../output/reader-gone.js";
 import { sayChunk } from "../output/output.js";
-import { ProgressBar } from "../output/progress-bar.js";
+import { ProgressBar, keysBar } from "../output/progress-bar.js";
 import { spanOf } from "../export/chunks.js";
 import { clusterOptions, encodingOption, textOption } from "../input/shared-options.js";
 
@@ -25,7 +25,6 @@ interface ExportArguments
   readonly snapshot: string | undefined;
 }
 
-const PROGRESS_FROM_KEYS = 10_000;
 const EMPTY = "the export is empty: KEY is one key unless you add --prefix, and a file needs > FILE";
 
 async function run(context: Context, argv: ExportArguments): Promise<ExitCode> {
@@ -71,10 +70,7 @@ async function write(
   warnings: string[],
 ): Promise<ExitCode> {
   // The progress bar is disabled when the export itself goes to the terminal.
-  const progress = new ProgressBar(context.out.isTTY === true ? null : context.err, {
-    shownFrom: PROGRESS_FROM_KEYS,
-    format: (total) => `exporting {bar} {percentage}% of ${total} keys`,
-  });
+  const progress = new ProgressBar(context.out.isTTY === true ? null : context.err, keysBar("exporting"));
   const { ExportLines } = await import("../export/export-lines.js");
   const lines = new ExportLines(source);
   const { counts } = lines;

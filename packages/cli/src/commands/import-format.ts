@@ -14,7 +14,7 @@ import { bytesOf } from "../input/arguments.js";
 import { withSlash } from "../input/key-arguments.js";
 import type { NamedInput } from "../input/named-input.js";
 import { say, sayChunk, sayJson } from "../output/output.js";
-import { ProgressBar } from "../output/progress-bar.js";
+import { ProgressBar, keysBar } from "../output/progress-bar.js";
 import type { Format } from "../formats/formats.js";
 import { readEntries } from "../formats/read-entries.js";
 
@@ -75,8 +75,7 @@ async function sendChecked(
     ["checking", trial],
     ["importing", toChange],
   ] as const) {
-    const format = (total: number): string => `${doing} {bar} {percentage}% of ${total} keys`;
-    const progress = new ProgressBar(context.err, { shownFrom: 10_000, format });
+    const progress = new ProgressBar(context.err, keysBar(doing));
     const batches = new KeyBatches(client, { pipelineSize: 4, keysMax });
     try {
       for (const [at, entry] of entries.entries()) {

@@ -21,7 +21,7 @@ import { openInput } from "../input/named-input.js";
 import type { NamedInput } from "../input/named-input.js";
 import { wholeNumber } from "../input/numbers.js";
 import { say, sayJson } from "../output/output.js";
-import { ProgressBar } from "../output/progress-bar.js";
+import { ProgressBar, keysBar } from "../output/progress-bar.js";
 import { clusterOptions, flagOption, textOption } from "../input/shared-options.js";
 
 interface ImportArguments extends FormatArguments, FromEtcdArguments {
@@ -30,7 +30,6 @@ interface ImportArguments extends FormatArguments, FromEtcdArguments {
 }
 
 const PIPELINE_SIZE = 4;
-const PROGRESS_FROM_KEYS = 10_000;
 
 interface Lines {
   readonly lines: AsyncIterable<unknown>;
@@ -155,10 +154,7 @@ async function importLines(
   { lines, revision }: Lines,
   keysMax: number,
 ): Promise<ExitCode> {
-  const progress = new ProgressBar(context.err, {
-    shownFrom: PROGRESS_FROM_KEYS,
-    format: (total) => `importing {bar} {percentage}% of ${total} keys`,
-  });
+  const progress = new ProgressBar(context.err, keysBar("importing"));
   // Warnings are held until the progress bar has finished, because the bar would overwrite them.
   const warnings: string[] = [];
   const warn = (text: string): void => void warnings.push(text);

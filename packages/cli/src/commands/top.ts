@@ -40,13 +40,13 @@ interface View<Figures> {
 async function createSampler(context: Context, argv: TopOptions): Promise<TakeSample> {
   const { access, endpoints } = await nodeAccess(context, argv);
   let { login, tls } = access;
-  const sampler = new Sampler(endpoints, access.timeoutMs, tls, login);
+  const sampler = new Sampler(endpoints);
   let hasWorked = false;
   return async function take(signal) {
     tls = latestTls(argv, context, tls);
-    sampler.renew(tls, login);
+
     try {
-      const sample = await sampler.take(argv.clients);
+      const sample = await sampler.take({ ...access, tls, login }, argv.clients);
       hasWorked = true;
       return sample;
     } catch (error) {

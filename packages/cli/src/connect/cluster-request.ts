@@ -114,6 +114,9 @@ export function ownClientName({ env }: Context): string {
   }
 }
 
+/** Returns `ownClientName` as the history keeps it, which is only its beginning. */
+export const ownAuthor = (context: Context): string => ownClientName(context).slice(0, 64);
+
 /** A missing stream is a negative answer, like a missing key. */
 function exitOf(code: string, exitCode: number): ExitCode {
   if (code === "STREAM_NOT_FOUND") return EXIT.negative;

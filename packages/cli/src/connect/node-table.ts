@@ -1,7 +1,7 @@
 // Collects the status of each node as a row, for commands such as `status`, `health` and `top`.
 import type { NodeStatus, StatusMember } from "@raftkv/node";
 import { normalAddress, statusAlong } from "@raftkv/launcher";
-import type { Denial, Login, Route, Tls } from "@raftkv/launcher";
+import type { Denial, Question as NodeQuestion, Route } from "@raftkv/launcher";
 import { CliError, EXIT, usageError } from "@raftkv/base/command";
 import type { Endpoint } from "./endpoints.js";
 import { findAt, findMember } from "./find-member.js";
@@ -105,11 +105,8 @@ function nameUnreachable(rows: readonly NodeRow[]): readonly NodeRow[] {
 /** `quick` hashes only small stores. A number selects the revision to hash. */
 export type HashWanted = boolean | number | "quick";
 
-interface Question {
-  readonly timeoutMs: number;
+interface Question extends NodeQuestion {
   readonly hash?: HashWanted;
-  readonly tls?: Tls | null;
-  readonly login?: Login | null;
 }
 
 /** Asks the node again, now for its hash. A `quick` hash is optional, so its failure leaves the row as it was. */
@@ -196,10 +193,10 @@ export function needsOthers(rows: readonly NodeRow[]): boolean {
 export async function endpointsOfOneCluster(
   endpoints: readonly Endpoint[],
   wanted: string | null,
-  { login = null, timeoutMs, tls }: Question,
+  question: Question,
 ): Promise<readonly Endpoint[]> {
   if (endpoints.length === 1) return endpoints;
-  const rows = await askNodes(endpoints, { timeoutMs, tls: tls ?? null, login });
+  const rows = await askNodes(endpoints, question);
   if (wanted === null) {
     requireOneCluster(rows);
     return endpoints;

@@ -8,8 +8,7 @@ import type { Link } from "./link.js";
 
 const progressOf = (err: Output["err"], doing: string): Progress =>
   new Progress(err, {
-    shownFrom: 10_000,
-    format: (total) => `${doing} {bar} {percentage}% of ${total} keys{left}`,
+    ...keysBar(doing),
     line: (percent, left) => `${doing}: ${percent}%${left}`,
   });
 

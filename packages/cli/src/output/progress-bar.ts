@@ -14,6 +14,11 @@ export interface ProgressBarOptions {
   readonly format: (total: number) => string;
 }
 
+/** Returns the options of a bar that counts keys. */
+export function keysBar(doing: string): ProgressBarOptions {
+  return { shownFrom: 10_000, format: (total) => `${doing} {bar} {percentage}% of ${total} keys{left}` };
+}
+
 /** A progress bar that appears only on a terminal and is erased when the work is done. */
 export class ProgressBar {
   readonly #err: Output["err"] | null;

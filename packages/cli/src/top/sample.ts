@@ -1,6 +1,6 @@
 import type { ClientLoad, HolderRow } from "@raftkv/node/internal/light";
 import { httpRequest, probeMetrics, probeReason } from "@raftkv/launcher";
-import type { Login, Probe, Question, Tls } from "@raftkv/launcher";
+import type { Probe, Question } from "@raftkv/launcher";
 import type { Endpoint } from "../connect/endpoints.js";
 import { requireAccess, readNodeRows } from "../connect/node-table.js";
 import type { NodeRow } from "../connect/node-table.js";
@@ -17,11 +17,8 @@ export interface NodeSample {
   readonly clients?: ClientsProbe;
 }
 
-async function sampleNode(
-  row: NodeRow,
-  { login = null, timeoutMs, tls = null }: Question,
-): Promise<NodeSample> {
-  const found = row.reachable ? await probeMetrics(row.route, timeoutMs, tls, login) : null;
+async function sampleNode(row: NodeRow, question: Question): Promise<NodeSample> {
+  const found = row.reachable ? await probeMetrics(row.route, question) : null;
   const metrics = found?.ok === true ? new MetricsText(found.value) : null;
   return { row, atMs: performance.now(), metrics };
 }
@@ -32,32 +29,15 @@ async function sampleNode(
  */
 export class Sampler {
   readonly #givenEndpoints: readonly Endpoint[];
-  readonly #timeoutMs: number;
-  #tls: Tls | null;
-  #login: Login | null;
   #endpoints: readonly Endpoint[];
 
-  constructor(
-    endpoints: readonly Endpoint[],
-    timeoutMs: number,
-    tls: Tls | null,
-    login: Login | null = null,
-  ) {
-    this.#login = login;
+  constructor(endpoints: readonly Endpoint[]) {
     this.#givenEndpoints = endpoints;
     this.#endpoints = endpoints;
-    this.#timeoutMs = timeoutMs;
-    this.#tls = tls;
   }
 
-  /** Takes the latest certificates and login, because `top` may run for longer than they are valid. */
-  renew(tls: Tls | null, login: Login | null): void {
-    this.#tls = tls;
-    this.#login = login;
-  }
-
-  async take(ofClients = false): Promise<readonly NodeSample[]> {
-    const question = { timeoutMs: this.#timeoutMs, tls: this.#tls, login: this.#login };
+  /** Each sample takes the latest certificates and login, because `top` may run for longer than they are valid. */
+  async take(question: Question, ofClients = false): Promise<readonly NodeSample[]> {
     const rows = await readNodeRows(this.#endpoints, question);
     requireAccess(rows);
     if (rows.some(({ reachable }) => reachable)) this.#endpoints = this.#nextEndpoints(rows);

@@ -63,9 +63,9 @@ describe("raftkv export", () => {
     );
 
   it("warns when it finds no keys", async () => {
-await must("kv put user/1 ann");
-for (const line of ["export user/", "export all.jsonl", "export users/ --prefix"])
-expect(await warning(line)).to.match(/the export is empty: .*--prefix.*> FILE/);
+    await must("kv put user/1 ann");
+    for (const line of ["export user/", "export all.jsonl", "export users/ --prefix"])
+      expect(await warning(line)).to.match(/the export is empty: .*--prefix.*> FILE/);
     for (const line of ["export", "export user/1", "export user/ --prefix"])
       expect(await warning(line)).to.equal("");
   });

@@ -141,9 +141,9 @@ describe("Sampler", () => {
     };
     const [n1, n2, n3] = [await startMember("n1"), await startMember("n2"), await startMember("n3")];
     const given = [n1.endpoint, n2.endpoint];
-    const sampler = new Sampler(parseEndpoints("--endpoints", given.join()), 15_000, null);
+    const sampler = new Sampler(parseEndpoints("--endpoints", given.join()));
     const sampledEndpoints = async (): Promise<string[]> =>
-      (await sampler.take()).map(({ row }) => row.endpoint);
+      (await sampler.take({ timeoutMs: 15_000 })).map(({ row }) => row.endpoint);
     expect(await sampledEndpoints()).to.have.members([...given, n3.endpoint]);
 
     members = members.slice(0, 1);
@@ -302,8 +302,8 @@ describe("raftkv top", () => {
 
   it("counts each etcd request once, whether it goes to the leader or a follower", async () => {
     const { name: leader } = await cluster.settled();
-    const sampler = new Sampler(parseEndpoints("--endpoints", cluster.endpoints.join()), 15_000, null);
-    const before = (await sampler.take()).map((each) => ({ ...each, atMs: 0 }));
+    const sampler = new Sampler(parseEndpoints("--endpoints", cluster.endpoints.join()));
+    const before = (await sampler.take({ timeoutMs: 15_000 })).map((each) => ({ ...each, atMs: 0 }));
     const follower = leader === "n3" ? "n2" : "n3";
     for (const name of [leader, follower])
       for (const call of ["put", "range", "range"]) {
@@ -312,7 +312,7 @@ describe("raftkv top", () => {
         await response.text();
       }
     // The samples are dated one second apart, so that each rate equals a count.
-    const after = (await sampler.take()).map((each) => ({ ...each, atMs: 1_000 }));
+    const after = (await sampler.take({ timeoutMs: 15_000 })).map((each) => ({ ...each, atMs: 1_000 }));
     expect(figuresOf(before, after)).to.include({ writesPerSecond: 2, readsPerSecond: 4 });
   });
 

@@ -9,7 +9,7 @@ import { formatHostPort } from "@raftkv/node";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { planCluster, startCluster } from "@raftkv/kit/cluster";
 import { PATIENCE_MS, codeOf, directoryForEachTest, metricOf, until } from "@raftkv/kit";
-import { probeStatus } from "@raftkv/launcher";
+import { statusAlong } from "@raftkv/launcher";
 import { raftkv } from "../support/captured.js";
 
 async function json<T>(args: readonly string[]): Promise<T> {
@@ -19,7 +19,7 @@ async function json<T>(args: readonly string[]): Promise<T> {
 }
 
 async function hashAt(address: string, revision: number): Promise<string | null> {
-  const status = await probeStatus(address, { timeoutMs: PATIENCE_MS, hash: revision });
+  const status = await statusAlong({ address }, revision, { timeoutMs: PATIENCE_MS });
   return status.ok ? status.value.hash : null;
 }
 

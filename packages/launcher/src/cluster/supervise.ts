@@ -66,7 +66,7 @@ async function runningPid(
 ): Promise<number | null> {
   if (node.pid === null || !isRunning(directory, node)) return null;
   if (node.pid === reportedPid) return reportedPid;
-  return (await isListening(node.client, node.pid, LISTEN_TIMEOUT_MS, tls)) ? node.pid : null;
+  return (await isListening(node.client, node.pid, { timeoutMs: LISTEN_TIMEOUT_MS, tls })) ? node.pid : null;
 }
 
 function goneMessage(

@@ -4,7 +4,7 @@ import { RaftKvError } from "@raftkv/client";
 import type { Client, ConnectOptions, RequestOptions } from "@raftkv/client";
 import { connectOnly } from "@raftkv/client/internal";
 import { requireSupportedPlatform } from "@raftkv/node/internal/platform";
-import { probeVoting } from "../probe/probe.js";
+import { probeOk } from "../probe/probe.js";
 import type { Tls } from "../probe/tls.js";
 import type { Log } from "./node-process.js";
 import { readOptions } from "./options.js";
@@ -118,7 +118,7 @@ class Embedded implements EmbeddedNode {
     if (!this.#isUp) return `it is ${this.state}${lastEnding === null ? "" : `, because ${lastEnding}`}`;
     if (readOwnNode(this.#plan)?.name !== name) return "its node has not started yet";
     try {
-      const answer = await probeVoting(endpoints[0], timeoutMs, tls === null ? null : readTls(tls));
+      const answer = await probeOk(endpoints[0], "/voting", { timeoutMs, tls: tls && readTls(tls) });
       return answer.ok ? null : answer.reason;
     } catch (error) {
       // The certificate and its key do not match for a moment while they are renewed.

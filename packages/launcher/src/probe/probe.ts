@@ -112,24 +112,12 @@ function looksLikeStatus(value: unknown): value is NodeStatus {
   );
 }
 
-/** Fetches a node's status. With `hash`, the node hashes its whole store, at the given or the current revision. */
-export function probeStatus(
-  address: string,
-  {
-    timeoutMs,
-    hash = false,
-    tls = null,
-    login = null,
-  }: {
-    readonly timeoutMs: number;
-    readonly hash?: boolean | number;
-    readonly tls?: Tls | null;
-    readonly login?: Login | null;
-  },
-): Promise<Probe<NodeStatus>> {
-  return statusAlong({ address }, hash, { timeoutMs, tls, login });
+/** Fetches a node's status. */
+export function probeStatus(address: string, question: Question): Promise<Probe<NodeStatus>> {
+  return statusAlong({ address }, false, question);
 }
 
+/** With `hash`, the node hashes its whole store, at the given or the current revision. */
 export async function statusAlong(
   route: Route,
   hash: boolean | number,
@@ -150,26 +138,16 @@ export async function statusAlong(
   return { ok: false, reason: `the server at ${route.address} is not a raftkv node` };
 }
 
-export async function probeMetrics(
-  route: Route,
-  timeoutMs: number,
-  tls: Tls | null,
-  login: Login | null = null,
-): Promise<Probe<string>> {
-  const answer = await httpRequest(route, "/metrics", { timeoutMs, tls, login });
+export async function probeMetrics(route: Route, question: Question): Promise<Probe<string>> {
+  const answer = await httpRequest(route, "/metrics", question);
   if (!answer.ok) return answer;
   const { body, status } = answer.value;
   return status === 200 ? { ok: true, value: body } : { ok: false, reason: `it answered HTTP ${status}` };
 }
 
 /** Checks whether process `pid` answers on the client address. A node that answers has created its data directory. */
-export async function isListening(
-  address: string,
-  pid: number | null,
-  timeoutMs: number,
-  tls: Tls | null,
-): Promise<boolean> {
-  const status = await probeStatus(address, { timeoutMs, tls });
+export async function isListening(address: string, pid: number, question: Question): Promise<boolean> {
+  const status = await probeStatus(address, question);
   // A node that requires a login for its status does not reveal its pid, so a denial counts as listening.
   return status.ok ? status.value.pid === pid : status.denial !== undefined;
 }
@@ -179,11 +157,7 @@ export function probeReady(address: string, timeoutMs: number, tls: Tls | null =
   return probeOk(address, "/ready", { timeoutMs, tls });
 }
 
-/** Checks whether the node is ready and is a voter. */
-export function probeVoting(address: string, timeoutMs: number, tls: Tls | null): Promise<Probe<true>> {
-  return probeOk(address, "/voting", { timeoutMs, tls });
-}
-
+/** Asks an endpoint such as `/ready` or `/voting`, which answers 200 or says why not. */
 export async function probeOk(to: string | Route, path: string, question: Question): Promise<Probe<true>> {
   const answer = await httpRequest(to, path, question);
   if (!answer.ok) return answer;
@@ -199,18 +173,8 @@ export interface CheckpointMade {
   readonly tookMs: number;
 }
 
-export async function postCheckpoint(
-  route: Route,
-  timeoutMs: number,
-  tls: Tls | null,
-  login: Login | null = null,
-): Promise<Probe<CheckpointMade>> {
-  const answer = await httpRequest(route, "/v1/admin/checkpoint", {
-    timeoutMs,
-    tls,
-    login,
-    method: "POST",
-  });
+export async function postCheckpoint(route: Route, question: Question): Promise<Probe<CheckpointMade>> {
+  const answer = await httpRequest(route, "/v1/admin/checkpoint", { ...question, method: "POST" });
   if (!answer.ok) return answer;
   const { body, status } = answer.value;
   if (status !== 200) return { ok: false, reason: probeReason(body) ?? `HTTP ${status}` };

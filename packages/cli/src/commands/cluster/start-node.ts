@@ -5,7 +5,7 @@ import {
   clusterIdIn,
   isRunning,
   isWiped,
-  probeVoting,
+  probeOk,
   readNodeOptions,
   requireCluster,
   requireNode,
@@ -88,7 +88,8 @@ export async function bringBack(context: Context, start: Start): Promise<Cluster
     { ...caller, env: { ...env, RAFTKV_JOIN: "true" } },
     throttled(report),
   );
-  const votes = async () => (await probeVoting(node.client, limitMs, tlsOfNodes(options, caller))).ok;
+  const question = { timeoutMs: limitMs, tls: tlsOfNodes(options, caller) };
+  const votes = async () => (await probeOk(node.client, "/voting", question)).ok;
   if (await waitUntil(votes, { limitMs, everyMs: POLL_MS })) return started;
   throw new CliError(
     "START_FAILED",

@@ -3,7 +3,7 @@ import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
 import { CliError, EXIT, usageError } from "@raftkv/base/command";
 import type { Change } from "../../config/plan.js";
 import { Release } from "../../config/release.js";
-import { ownClientName, withClient } from "../../connect/cluster-request.js";
+import { ownAuthor, withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
 import { dataInput } from "../../connect/login.js";
 import { suggested, withEndpoints } from "../../connect/suggestion.js";
@@ -19,8 +19,6 @@ import { bytesFields, say, sayJson } from "../../output/output.js";
 import { prefixArgument } from "./options.js";
 
 const FORMATS = ["env", "json", "yaml", "properties"] as const;
-/** The history keeps at most this much of a client's name. */
-const AUTHOR_LENGTH_MAX = 64;
 
 interface ApplyArguments extends ClusterOptions {
   readonly file: string;
@@ -73,8 +71,13 @@ function undoLine(
   if (first === undefined) return null;
   if (first === last) return suggested(context, argv, ["kv", "undo", `${first}`]);
   const period = ["--from-revision", `${first}`, "--to-revision", `${last}`];
-  const author = ownClientName(context).slice(0, AUTHOR_LENGTH_MAX);
-  return suggested(context, argv, ["kv", "revert", "--prefix", ...period, "--by", author], [prefix]);
+
+  return suggested(
+    context,
+    argv,
+    ["kv", "revert", "--prefix", ...period, "--by", ownAuthor(context)],
+    [prefix],
+  );
 }
 
 const kindOf = ({ previous, value }: Change) =>

@@ -2,7 +2,7 @@ import type { DeleteResult, Range } from "@raftkv/client";
 import type { Argv } from "yargs";
 import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
 import { CliError, EXIT, usageError } from "@raftkv/base/command";
-import { ownClientName, withClient } from "../../connect/cluster-request.js";
+import { ownAuthor, withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
 import { suggested, withEndpoints } from "../../connect/suggestion.js";
 import { deletedRange, keysOf } from "../../input/key-arguments.js";
@@ -67,15 +67,12 @@ async function del(context: Context, argv: DelArguments): Promise<ExitCode> {
   return EXIT.done;
 }
 
-/**
- * Returns the undo command. A deletion in steps has several revisions, so it is selected by keys, author and time. The
- * author's name is shortened, because the cluster keeps only its first 64 bytes.
- */
+/** Returns the undo command. A deletion in steps has several revisions, so it is selected by keys, author and time. */
 function undoOf(context: Context, argv: DelArguments, revision: number, times: Deleted["times"]): string {
   if (!argv.inSteps) return suggested(context, argv, ["kv", "undo", String(revision)]);
   return times === undefined
     ? `\`kv undo\` each revision that this lists: ${lineOnKeys(context, argv, "history", ["--deleted"])}`
-    : undeleteLine(context, argv, { ...times, by: ownClientName(context).slice(0, 64) });
+    : undeleteLine(context, argv, { ...times, by: ownAuthor(context) });
 }
 
 export function delCommand(parser: Argv, chosen: Chosen): Argv {

@@ -4,7 +4,7 @@ import type { Client, UndoOptions } from "@raftkv/client";
 import type { Argv } from "yargs";
 import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
 import { counted, usageError } from "@raftkv/base/command";
-import { ownClientName } from "../../connect/cluster-request.js";
+import { ownAuthor } from "../../connect/cluster-request.js";
 import { findEndpoints } from "../../connect/endpoints.js";
 import type { Encoding } from "../../input/byte-text.js";
 import { keyRangeOf, keysOf } from "../../input/key-arguments.js";
@@ -32,8 +32,6 @@ interface RevertArguments extends UndeleteArguments {
   readonly valueEncoding: Encoding;
 }
 
-/** The history keeps at most this much of a client's name. */
-const CLIENT_NAME_BYTES_MAX = 64;
 /** `--by undo:NAME` selects the writes that the undos and reverts of NAME have made. */
 const UNDO_AUTHOR_PREFIX = "undo:";
 
@@ -96,7 +94,7 @@ class RevertRun {
     // A relative period such as `10m` soon covers only the revert's own writes, and repeating the command would then
     // bring the bad values back. So a relative time implies --keep-undos.
     this.keepUndos = argv.keepUndos || (argv.since !== undefined && isTimeAgo(argv.since));
-    this.#ownName = ownClientName(context).slice(0, CLIENT_NAME_BYTES_MAX);
+    this.#ownName = ownAuthor(context);
   }
 
   /** Returns this command with absolute times and revisions, so that it always selects the same changes. */

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import type { SnapshotFileParser } from "@raftkv/node";
 import { denialOf, probeReason, requestAlong, whyNoAnswer, whyNoTls } from "@raftkv/launcher";
-import type { Login, Route, Tls } from "@raftkv/launcher";
+import type { Question, Route } from "@raftkv/launcher";
 import type { Context, ExitCode } from "@raftkv/base/command";
 import { CliError, EXIT, counted } from "@raftkv/base/command";
 import { parseDuration } from "../../input/duration.js";
@@ -68,7 +68,7 @@ async function requestSnapshot(
   context: Context,
   argv: SaveArguments,
   endpoints: ReturnType<typeof findEndpoints>,
-  question: Access,
+  question: Question,
 ): Promise<{ readonly response: IncomingMessage; readonly address: string; readonly askAgain: AskAgain }> {
   const reasons: string[] = [];
 
@@ -89,14 +89,8 @@ async function requestSnapshot(
   throw unavailable(context, argv, `no node provided a snapshot: ${reasons.join(" | ")}`);
 }
 
-interface Access {
-  readonly timeoutMs: number;
-  readonly tls: Tls | null;
-  readonly login: Login | null;
-}
-
 /** Returns the function by which a broken download is resumed at the same node. */
-function askAgainAlong(route: Route, { login, timeoutMs, tls }: Access): AskAgain {
+function askAgainAlong(route: Route, { login = null, timeoutMs, tls = null }: Question): AskAgain {
   return async (path) => {
     const timeLimit = new AbortController();
     const timer = setTimeout(() => timeLimit.abort(), timeoutMs);
@@ -110,7 +104,7 @@ function askAgainAlong(route: Route, { login, timeoutMs, tls }: Access): AskAgai
 async function ask(
   route: Route,
   consistency: string,
-  { login, timeoutMs, tls }: Access,
+  { login = null, timeoutMs, tls = null }: Question,
 ): Promise<IncomingMessage | string> {
   const timeLimit = new AbortController();
   const timer = setTimeout(() => timeLimit.abort(), timeoutMs);

@@ -51,14 +51,11 @@ async function isNeverCompacted(
 ): Promise<boolean> {
   if (leader === undefined || leader.client === null) return false;
   const { access, endpoints } = await nodeAccess(context, argv);
-  const { login, timeoutMs, tls } = access;
+
   const [firstEndpoint] = endpoints;
   // The leader is asked through an endpoint that relays the request, and failing that at its own address.
-  const relayed =
-    firstEndpoint && (await probeMetrics({ ...firstEndpoint, member: leader.name }, timeoutMs, tls, login));
-  const metrics = relayed?.ok
-    ? relayed
-    : await probeMetrics({ address: leader.client }, timeoutMs, tls, login);
+  const relayed = firstEndpoint && (await probeMetrics({ ...firstEndpoint, member: leader.name }, access));
+  const metrics = relayed?.ok ? relayed : await probeMetrics({ address: leader.client }, access);
   return metrics.ok && new MetricsText(metrics.value).value("raftkv_history_keep_seconds") === 0;
 }
 
