@@ -63,7 +63,7 @@ function* recordsOf(text: string): Generator<Tree> {
   const whole = /^\s*\[/.test(text) ? parseJson(text) : null;
   if (whole?.kind === "list") {
     if (whole.items.some((item) => fieldsOf(item).has("flags")))
-      throw badLine(whole.line, "begins a list whose values are in base64");
+      throw badLine(whole.line, "begins a list whose values are in base64: use --format consul");
     return yield* whole.items;
   }
   let line = 0;

@@ -5,6 +5,7 @@ import { allKeys, countKeys } from "./all-keys.js";
 import { roundsOf } from "./copy.js";
 import type { Change, Plan } from "./copy.js";
 import type { Link } from "./link.js";
+import { keysBar } from "../output/progress-bar.js";
 
 const progressOf = (err: Output["err"], doing: string): Progress =>
   new Progress(err, {

@@ -64,7 +64,7 @@ const BAD: readonly (readonly [format: string, text: string, cause: RegExp])[] =
   ["yaml", "a:\n\xc2\xa0\xc2\xa0b: 1", /line 2 has a no-break space/],
   ["lines", '[{"key":"a","flags":0,"value":"bm8="}]', /base64.*--format consul/],
   ["env", "# nothing\n", /holds no keys/],
-  ["env", "a:\n  b: secret\n", /line 1 .*--format yaml/],
+  ["env", "a:\n  b: secret\n", /line 1 is not NAME=value/],
   ["json", '{"a":1,\n"b":01}', /line 2 is not JSON at column 6/],
   ["json", '{"a":1,\n"b":"secret"', /line 2 .*ends too early/],
   ["json", '{"a":{"b":1},\n"a":{"c":2}}', /line 2 repeats the name "a" of line 1/],

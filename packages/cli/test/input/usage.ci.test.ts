@@ -219,7 +219,7 @@ describe("a wrong command line exits with 2 and says what is wrong:", () => {
     ["wal verify", /missing: raftkv wal verify <dir>/],
     ["wal verify .", /\. holds no log: give a node's data directory, or its wal/],
     ["wal dump nowhere", /nowhere holds no log/],
-    ["wal dump . --from 0", /--from is "0", but must be a position/],
+    ["wal dump . --from 0", /--from is "0", but must be a whole number of at least 1/],
     ["status extra", /unknown argument: extra/],
     ["cluster", /cluster needs a command: start, status, stop, kill or start-node/],
     ["cluster start --nodes 0", /--nodes is 0, but must be a whole number from 1 to 9/],
