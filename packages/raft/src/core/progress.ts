@@ -1,5 +1,5 @@
 import { Inflights } from "./inflights.js";
-import { invariant, unreachable } from "./invariant.js";
+import { invariant } from "./invariant.js";
 import type { RaftOptions } from "./options.js";
 import { logIndex } from "./types.js";
 import type { LogIndex } from "./types.js";
@@ -41,20 +41,6 @@ export class Progress {
     // A new member gets one election timeout for its first response.
     this.heardTick = nowTick;
     this.inflights = new Inflights(options.inflightMessagesMax, options.inflightBytesMax);
-  }
-
-  /** While paused, the leader sends only an empty append after each heartbeat response (R12). */
-  get paused(): boolean {
-    switch (this.state) {
-      case "probe":
-        return this.probeSent;
-      case "replicate":
-        return this.inflights.full;
-      case "snapshot":
-        return true;
-      default:
-        return unreachable(this.state);
-    }
   }
 
   becomeProbe(): void {

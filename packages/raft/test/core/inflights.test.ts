@@ -90,10 +90,10 @@ describe("Progress, the leader's view of a follower (R11)", () => {
     progress.sent(logIndex(9), 0);
     expect(progress.refused(logIndex(5), logIndex(2))).to.equal(false);
     expect(progress.nextIndex).to.equal(10);
-    expect(progress.paused).to.equal(true);
+    expect(progress.probeSent).to.equal(true);
     expect(progress.refused(logIndex(9), logIndex(2))).to.equal(true);
     expect(progress.nextIndex).to.equal(3);
-    expect(progress.paused).to.equal(false);
+    expect(progress.probeSent).to.equal(false);
   });
 
   it("a probe never goes back to or below matchIndex, whatever the hint says", () => {
