@@ -5,7 +5,8 @@ import type { Question, Route } from "@raftkv/launcher";
 import type { Context, ExitCode } from "@raftkv/base/command";
 import { CliError, EXIT, counted } from "@raftkv/base/command";
 import { parseDuration } from "../../input/duration.js";
-import { findEndpoints, namedCluster, stoppedHint, wantedCluster } from "../../connect/endpoints.js";
+import { namedCluster, stoppedHint, wantedCluster } from "../../connect/endpoints.js";
+import type { Endpoint } from "../../connect/endpoints.js";
 import { endpointsOfOneCluster, readNodeRows } from "../../connect/node-table.js";
 import { say, sayJson } from "../../output/output.js";
 import { downloadProgress } from "../../output/progress-lines.js";
@@ -67,7 +68,7 @@ function requireWantedCluster(
 async function requestSnapshot(
   context: Context,
   argv: SaveArguments,
-  endpoints: ReturnType<typeof findEndpoints>,
+  endpoints: readonly Endpoint[],
   question: Question,
 ): Promise<{ readonly response: IncomingMessage; readonly address: string; readonly askAgain: AskAgain }> {
   const reasons: string[] = [];
