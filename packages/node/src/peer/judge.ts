@@ -57,38 +57,30 @@ export interface Hello {
 }
 
 export type Verdict =
-  /** If `Formation` accepts its cluster and name, this run counts as the member, and no other run does any longer. */
-  | "admit"
-  /** This node believes the hello, and stops for good. */
-  | "stop"
+  /** The run counts as the member if `Formation` accepts its cluster and name. What it says may stop this node. */
+  | "believe"
   /** The hello is refused, and judged again after a dial of the recorded address. No Raft message counts meanwhile. */
   | "defer"
   /** The caller gets this node's identity and watermarks, but nothing that it says counts. */
   | "answerOnly"
-  /** The run is refused, and the member is asked to echo the run's id. */
-  | "refuseAndProve"
+  /** The run is refused. Its member is asked to echo the run's id, or is dialled in case the run answers there. */
+  | "refuse"
   /** The run is refused, and is told that it is a copy. */
-  | "refuseAsCopy"
-  /** The run is refused, and the recorded address is dialled in case the run answers there. */
-  | "refuseAndDial";
+  | "refuseAsCopy";
 
 export function judge(role: Role, member: Presence, hello: Hello): Verdict {
-  const believe = hello.wouldStopThisNode ? "stop" : "admit";
-  if (member.state === "notAMember" || hello.isFromRecordedAddress) return believe;
+  if (member.state === "notAMember" || hello.isFromRecordedAddress) return "believe";
   if ("run" in member ? isOtherRun(hello.run, member.run) : hello.isProvenCopy)
     return judgeOtherRun(member, hello);
   // A member defers a hello that would stop it, since the caller may be a clone that was quicker than the real one.
-  return hello.wouldStopThisNode && member.state === "outOfReach" && role === "member" ? "defer" : believe;
+  return hello.wouldStopThisNode && member.state === "outOfReach" && role === "member" ? "defer" : "believe";
 }
 
 function judgeOtherRun(member: Presence, hello: Hello): Verdict {
   if (hello.isCliProbe) return "answerOnly";
-  const canProve = member.state === "atRecordedAddress" && member.run.runId && hello.run.runId;
-  if (canProve) return hello.isProvenCopy ? "refuseAsCopy" : "refuseAndProve";
+  if (member.state === "atRecordedAddress") return hello.isProvenCopy ? "refuseAsCopy" : "refuse";
   // This run cannot be told that it is a copy. If its data is outdated, the watermark in the answer stops it.
-  if (hello.isBelowItsWatermark) return "answerOnly";
-  // A member that has moved stays while it answers, so its old machine at the recorded address is not dialled.
-  return member.state === "elsewhere" ? "refuseAndProve" : "refuseAndDial";
+  return hello.isBelowItsWatermark ? "answerOnly" : "refuse";
 }
 
 /** Returns whether two processes claim one server id. Commands have no run id, and differ only by address. */

@@ -6,7 +6,7 @@
 // an exchange that goes on in other methods.
 //
 // A second run of a connected member is proven to be a copy:
-// 1. `onHandshake` refuses the second run, and pings the connected one with the second run's id ("refuseAndProve").
+// 1. `onHandshake` refuses the second run, and pings the connected one with the second run's id ("refuse").
 // 2. The connected run sends that id back. Both have then lived at once, and `onEcho` notes the second as a copy.
 // 3. At its next hello, the second run is told that it is a copy ("refuseAsCopy").
 //
@@ -94,11 +94,9 @@ export class PeerAdmission implements LinkAdmission {
     const { name, runId = "" } = peer;
     const lanes = links.get(name)?.lanes;
     const lostData = watermarks.evidenceOf(peer);
-    const notYet = refusal(`another ${name} counts until this one ${HAS_ANSWERED_AT_RECORDED_ADDRESS}`);
+    const otherCounts = `another ${name} ${HAS_ANSWERED_AT_RECORDED_ADDRESS}`;
     switch (this.#judge(peer, { lostData, isFromRecordedAddress })) {
-      case "admit":
-      case "stop":
-        // The hello is believed in both cases. If it shows this node to be outdated or removed, that stops the node.
+      case "believe":
         return this.#applyHello(peer, dialledAddress, lostData);
       case "defer":
         // The hello would stop this node, and the member is out of reach, so the caller may be a copy.
@@ -109,31 +107,23 @@ export class PeerAdmission implements LinkAdmission {
         // This second run is either a CLI probe, or an outdated node that stops when it sees its watermark in the answer.
         // If it has called, `checkPeer` checks its cluster and name, but records nothing.
         // If this node has dialled it, it is refused, because no link may come up to it.
-        return dialledAddress === null ? checkPeer(formation, peer) : notYet;
-      case "refuseAndProve":
-        // Another run of this member is connected. That one echoes the ping if it lives. If a power loss has left its
-        // connection dead, the ping ends the connection, and the next hello is admitted.
-        if (runId.length === RUN_ID_DIGITS) lanes?.control.ping(Buffer.from(runId, "latin1"));
-        return refusal(
-          `another ${name} ${HAS_ANSWERED_AT_RECORDED_ADDRESS}, or has moved and answers elsewhere`,
-        );
+        return dialledAddress === null ? checkPeer(formation, peer) : refusal(otherCounts);
+      case "refuse":
+        // A connected member echoes the ping if it lives. If a power loss has left its connection dead, the ping ends
+        // the connection, and the next hello is believed. Without one, the run at the recorded address will count.
+        if (lanes?.control.presence.state === "outOfReach") for (const lane of LANES) lanes[lane].hurry();
+        else if (runId.length === RUN_ID_DIGITS) lanes?.control.ping(Buffer.from(runId, "latin1"));
+        return refusal(`${otherCounts}, or has moved and answers elsewhere`);
       case "refuseAsCopy":
-        // The echo has come, so this run is told that it is a copy.
-        return refusal(
-          `another ${name} ${HAS_ANSWERED_AT_RECORDED_ADDRESS}, ${THIS_ONE_RUNS_FROM_A_COPY}: stop one of them`,
-        );
-      case "refuseAndDial":
-        // No echo can decide, because a version has no run ids, or because this is a known copy and the member is gone.
-        // The run that answers at the recorded address will count.
-        for (const lane of LANES) lanes?.[lane].hurry();
-        return notYet;
+        return refusal(`${otherCounts}, ${THIS_ONE_RUNS_FROM_A_COPY}: stop one of them`);
     }
   }
 
   /** Learns addresses from a peer that has dialled this node in place of another member, if it would be admitted. */
   onMisdirectedHello(peer: PeerIdentity): void {
     const verdict = this.#judge(peer, { lostData: null, isFromRecordedAddress: false });
-    if (verdict === "admit") this.#options.formation.overhear(peer);
+    const { formation } = this.#options;
+    if (verdict === "believe" && !hasMissedRemoval(formation.record, peer)) formation.overhear(peer);
   }
 
   /** Notes that a member has sent back the id of a refused run. Both have then lived at once, so that run is a copy. */

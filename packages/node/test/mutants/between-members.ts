@@ -36,11 +36,11 @@ export const BETWEEN_MEMBERS: readonly Mutant[] = [
     "",
   ]),
   judge("R41", "a clone with its member's settings passes", ["one.runId !== other.runId || ", ""]),
-  judge("R41", "a clone is never told that it is one", ['? "refuseAsCopy"', '? "refuseAndProve"']),
-  judge("R41", "a clone that calls first is believed", ['? "defer"', '? "stop"']),
+  judge("R41", "a clone is never told that it is one", ['? "refuseAsCopy"', '? "refuse"']),
+  judge("R41", "a clone that calls first is believed", ['? "defer"', '? "believe"']),
   mutantsIn("peer/judge.ts", "peer/old-machines")("R41", "an old machine displaces a member that has moved", [
-    'member.state === "elsewhere" ? "refuseAndProve"',
-    'member.state === "elsewhere" ? "admit"',
+    '"answerOnly" : "refuse"',
+    '"answerOnly" : member.state === "elsewhere" ? "believe" : "refuse"',
   ]),
   admission("R41", "a node votes while a hello is deferred", ["this.#deferredHellos.size === 0 && ", ""]),
   standing("R41", "a restarted copy takes itself for the member", [

@@ -2,8 +2,7 @@ import { expect } from "chai";
 import { judge } from "../../dist/peer/judge.js";
 import type { Hello, Presence, Verdict } from "../../dist/peer/judge.js";
 
-const OLD_VERSION = { serverId: "S", advertisePeer: "old:1" };
-const RUNS = [OLD_VERSION, ...["a", "b"].map((runId) => ({ ...OLD_VERSION, advertisePeer: "new:1", runId }))];
+const RUNS = ["a", "b"].map((runId) => ({ serverId: "S", advertisePeer: "n1:1", runId }));
 const MEMBERS: Presence[] = [
   { state: "outOfReach" },
   ...RUNS.flatMap((run) => (["atRecordedAddress", "elsewhere"] as const).map((state) => ({ state, run }))),
@@ -32,23 +31,18 @@ const isSecondRun = (hello: Hello, member: Presence): boolean =>
 
 describe("the judge of hellos, in every situation (R41)", () => {
   it("believes the run at the recorded address", () => {
-    expect(verdicts((hello) => hello.isFromRecordedAddress)).to.deep.equal(["admit", "stop"]);
+    expect(verdicts((hello) => hello.isFromRecordedAddress)).to.deep.equal(["believe"]);
   });
 
   it("believes no second run", () => {
-    expect(verdicts(isSecondRun)).to.deep.equal([
-      "answerOnly",
-      "refuseAndDial",
-      "refuseAndProve",
-      "refuseAsCopy",
-    ]);
+    expect(verdicts(isSecondRun)).to.deep.equal(["answerOnly", "refuse", "refuseAsCopy"]);
   });
 
   it("believes no proven copy while its member is down", () => {
     const found = verdicts(
       (hello, { state }) => hello.isProvenCopy && !hello.isFromRecordedAddress && state === "outOfReach",
     );
-    expect(found).to.deep.equal(["answerOnly", "refuseAndDial"]);
+    expect(found).to.deep.equal(["answerOnly", "refuse"]);
   });
 
   it("calls a run a copy only with a proof, and while its member answers at the recorded address", () => {
@@ -59,17 +53,17 @@ describe("the judge of hellos, in every situation (R41)", () => {
 
   it("does not stop for a caller before it has dialled the member", () => {
     expect(
-      verdicts((hello, { state }) => !hello.isFromRecordedAddress && state === "outOfReach"),
-    ).not.to.include("stop");
+      verdicts(
+        (hello, { state }) =>
+          hello.wouldStopThisNode && !hello.isFromRecordedAddress && state === "outOfReach",
+      ),
+    ).not.to.include("believe");
   });
 
-  it("never admits a hello that shows this node to be an older copy (R27)", () => {
-    expect(verdicts((hello) => hello.wouldStopThisNode)).not.to.include("admit");
-  });
-
-  it("shows an outdated run of a version without run ids its watermark (R27)", () => {
+  it("shows an outdated run its watermark if it cannot be told that it is a copy (R27)", () => {
     const found = verdicts(
-      (hello, member) => isSecondRun(hello, member) && hello.run === OLD_VERSION && hello.isBelowItsWatermark,
+      (hello, member) =>
+        isSecondRun(hello, member) && member.state === "elsewhere" && hello.isBelowItsWatermark,
     );
     expect(found).to.deep.equal(["answerOnly"]);
   });
