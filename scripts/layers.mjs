@@ -13,11 +13,11 @@ const LAYERS = {
     "net data-dir",
     "log-lines",
     "settings",
-    "base pace",
+    "base scheduling",
   ],
   client: [
     ". adapters",
-    "past",
+    "history",
     "queue",
     "stream",
     "consumer",

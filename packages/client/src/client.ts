@@ -54,15 +54,15 @@ import { Members } from "./admin/members.js";
 import { Mirror } from "./mirror/mirror.js";
 import type { MirrorOptions } from "./mirror/mirror.js";
 import { NamespacedRequests } from "./requests/namespaced-requests.js";
-import { history, revert, revisionAt, undelete, undo } from "./past/past.js";
-import type { HistoryResult, PastContext, RevertResult } from "./past/past.js";
+import { history, revert, revisionAt, undelete, undo } from "./history/past.js";
+import type { HistoryResult, PastContext, RevertResult } from "./history/past.js";
 import type {
   HistoryOptions,
   RevertOptions,
   UndeleteOptions,
   UndoRevisionOptions,
-} from "./past/past-options.js";
-import type { UndoResult } from "./past/undo.js";
+} from "./history/past-options.js";
+import type { UndoResult } from "./history/undo.js";
 import { listQueues } from "./queue/inspect.js";
 import type { QueueOptions } from "./queue/queue-options.js";
 import { Queue } from "./queue/queue.js";

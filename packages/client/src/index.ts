@@ -45,15 +45,15 @@ export type {
 } from "./model/operations.js";
 export type { Stm, StmBody } from "./recipes/stm-attempt.js";
 export type { ExpiringKey } from "./kv/expiring-keys.js";
-export type { HistoryEntry, HistoryResult, RevertResult } from "./past/past.js";
+export type { HistoryEntry, HistoryResult, RevertResult } from "./history/past.js";
 export type {
   HistoryOptions,
   RevertOptions,
   UndeleteOptions,
   UndoOptions,
   UndoRevisionOptions,
-} from "./past/past-options.js";
-export type { SkipReason, UndoProgress, UndoResult } from "./past/undo.js";
+} from "./history/past-options.js";
+export type { SkipReason, UndoProgress, UndoResult } from "./history/undo.js";
 export { Queue } from "./queue/queue.js";
 export { Worker } from "./queue/worker/worker.js";
 export { PermanentError } from "./queue/failures.js";

@@ -20,7 +20,7 @@ import type { Logger } from "./log-lines/logger.js";
 import { ClientTraffic } from "./metrics/client-traffic.js";
 import { createMetrics } from "./metrics/metrics.js";
 import { idleSpaceCheckMs } from "./settings/quiet.js";
-import type { Ticker } from "./pace/ticker.js";
+import type { Ticker } from "./scheduling/ticker.js";
 import { Formation } from "./peer/formation/formation.js";
 import { PeerTransport } from "./peer/transport.js";
 import type { NodeParts } from "./running-node.js";

@@ -1,6 +1,6 @@
 // These flags make V8 optimize earlier. bench/README.md has what each of them gains.
 import { setFlagsFromString } from "node:v8";
-import { Periodic } from "./pace/periodic.js";
+import { Periodic } from "./scheduling/periodic.js";
 
 /** Heavy load means 1,000 requests in 250 ms. For comparison, Kubernetes typically sends a few hundred per second. */
 const CHECK_MS = 250;

@@ -18,7 +18,7 @@ import { ClientAddress } from "./net/client-address.js";
 import type { CombinedHandler } from "./net/protocol-handler.js";
 import { RequestBodies } from "./net/request-bodies.js";
 import { LiveCertificates } from "./net/tls/live-certificates.js";
-import { KeptBytes } from "./pace/kept-bytes.js";
+import { KeptBytes } from "./scheduling/kept-bytes.js";
 import { memberAddresses } from "./peer/formation/member-lists.js";
 import type { PeerTransport } from "./peer/transport.js";
 import type { NodeParts } from "./running-node.js";

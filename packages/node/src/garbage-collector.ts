@@ -4,7 +4,7 @@ import { performance } from "node:perf_hooks";
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { setTimeout } from "@raftkv/base/timers";
-import { Periodic } from "./pace/periodic.js";
+import { Periodic } from "./scheduling/periodic.js";
 import { MIB } from "./settings/knobs/knob.js";
 import { isMemoryTight } from "./settings/memory-limit.js";
 

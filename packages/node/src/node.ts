@@ -15,7 +15,7 @@ import type { Serving } from "./group/serving.js";
 import { handOver } from "./hand-over.js";
 import { reportListening } from "./listening-lines.js";
 import type { Logger } from "./log-lines/logger.js";
-import type { Ticker } from "./pace/ticker.js";
+import type { Ticker } from "./scheduling/ticker.js";
 import type { NodeParts, RunningNode } from "./running-node.js";
 import { nodeStatus } from "./service/status.js";
 import type { NodeStatus } from "./service/status.js";

@@ -8,7 +8,7 @@ import { Resignation } from "./resignation.js";
 import type { ResignationParts } from "./resignation.js";
 import type { SnapshotSpace } from "./group/snapshot/snapshot-space.js";
 import type { SpaceRecovery } from "./group/space-recovery.js";
-import { Ticker } from "./pace/ticker.js";
+import { Ticker } from "./scheduling/ticker.js";
 import type { PeerTransport } from "./peer/transport.js";
 import type { ClusterSpace } from "./service/writes/cluster-space.js";
 

@@ -72,14 +72,14 @@ export type { FrameKeyValues, KeyValue } from "./reply/key-value-columns.js";
 export { COLUMNS } from "./reply/key-value-columns.js";
 export { Namespace } from "./namespace.js";
 export { Op, REPLY_ERROR } from "./op.js";
-export { historyReply, revisionAtReply, undoCheckReply, undoReply } from "./past/past-replies.js";
+export { historyReply, revisionAtReply, undoCheckReply, undoReply } from "./history/past-replies.js";
 export {
   HISTORY_REVISIONS_MAX,
   historyRequest,
   revisionAtRequest,
   undoCheckRequest,
   undoRequest,
-} from "./past/past-requests.js";
+} from "./history/past-requests.js";
 export type * from "./request/request.js";
 export { decodeClientFrame } from "./request/request-decode.js";
 export { tooLargeMessage } from "./request/request-fault.js";

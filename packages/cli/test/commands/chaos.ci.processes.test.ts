@@ -15,7 +15,7 @@ const inStateMachine = (file: string): string => new URL(`../../../fsm/dist/${fi
 
 /** With this patch, every node acts like one that has restarted and has not yet replayed the cluster's first entries. */
 const RECORDS_NO_CLIENT = {
-  url: inStateMachine("past/past-reads.js"),
+  url: inStateMachine("history/past-reads.js"),
   original: "this.#state.authors.refOf(label)",
   replacement: "0",
 };

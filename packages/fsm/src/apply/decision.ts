@@ -6,7 +6,7 @@ import type { MutationBatch } from "@raftkv/store";
 import { deletionTooLarge } from "./loading.js";
 import type { Loaded, LoadedCommand } from "./loading.js";
 import { UNDO_TRACE_FORMAT } from "../command/log-format.js";
-import { withTrace } from "../past/stamps.js";
+import { withTrace } from "../history/stamps.js";
 import type { CommandResult, Refused } from "../command/result.js";
 import { StagedAppends } from "../stream/append.js";
 import { streamRange } from "../stream/chunk.js";

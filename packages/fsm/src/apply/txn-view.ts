@@ -1,7 +1,7 @@
 import type { KeyRange, TxnPut } from "@raftkv/protocol/model";
 import { compareBytes, rangeContains } from "@raftkv/base";
 import { nameOf } from "../bytes/bytes.js";
-import type { PlannedWrite } from "../sharing/prefix-quotas.js";
+import type { PlannedWrite } from "../quotas/prefix-quotas.js";
 import { isDueMark } from "../state/lease-numbers.js";
 import type { KeyValue, MutationBatch, RangeList } from "@raftkv/store";
 

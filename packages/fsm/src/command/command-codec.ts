@@ -34,8 +34,8 @@ import {
 } from "./operation-codec.js";
 import { readRoute, writeRoute } from "./route-codec.js";
 import { readAppend, readStreamChange, writeAppend, writeStreamChange } from "./stream-codec.js";
-import type { ClientRef } from "../past/authors.js";
-import { readQuotaChange, writeQuotaChange } from "../sharing/quota-limits.js";
+import type { ClientRef } from "../history/authors.js";
+import { readQuotaChange, writeQuotaChange } from "../quotas/quota-limits.js";
 import { readAlarm, writeAlarm } from "../state/alarms.js";
 import { readBackupNote, writeBackupNote } from "../state/backup-note.js";
 import { readSettings, writeSettings } from "../state/settings.js";

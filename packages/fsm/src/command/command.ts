@@ -10,7 +10,7 @@ import type {
 } from "@raftkv/protocol/model";
 import type { QuotaChange } from "@raftkv/protocol/quotas";
 import type { UsersChange } from "../auth/users-change.js";
-import type { ClientRef } from "../past/authors.js";
+import type { ClientRef } from "../history/authors.js";
 import type { Alarm } from "../state/alarms.js";
 import type { BackupNote } from "../state/backup-note.js";
 import type { Settings } from "../state/settings.js";

@@ -1,6 +1,6 @@
 import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
-import { Owners } from "../sharing/owners.js";
+import { Owners } from "../quotas/owners.js";
 import { DueQueue } from "./due-queue.js";
 import type { Due } from "./due-queue.js";
 import { ItemsSamples } from "./items-sample.js";

@@ -13,7 +13,7 @@ import { SLICE_BYTES } from "./items-sample.js";
 import { Leases } from "./leases.js";
 import { Calendar } from "../time/calendar.js";
 import { Origins } from "../time/origins.js";
-import { Authors } from "../past/authors.js";
+import { Authors } from "../history/authors.js";
 import {
   CALENDAR_FORMAT,
   LOG_FORMAT,
@@ -21,8 +21,8 @@ import {
   STAMPS_FORMAT,
   STEPS_FORMAT,
 } from "../command/log-format.js";
-import type { Owners } from "../sharing/owners.js";
-import { Sharing } from "../sharing/sharing.js";
+import type { Owners } from "../quotas/owners.js";
+import { Sharing } from "../quotas/sharing.js";
 import { Sessions } from "./sessions.js";
 import { DEFAULT_SETTINGS, readSettings, writeSettings } from "./settings.js";
 import type { Settings } from "./settings.js";

@@ -1,7 +1,7 @@
 import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
 import type { Envelope } from "../command/command.js";
-import { Owners } from "../sharing/owners.js";
+import { Owners } from "../quotas/owners.js";
 import { DueQueue } from "./due-queue.js";
 import type { Due } from "./due-queue.js";
 import { ItemsSamples } from "./items-sample.js";

@@ -2,9 +2,9 @@ import { mutantsIn } from "@raftkv/kit";
 import type { Mutant } from "@raftkv/kit";
 
 const inMachine = mutantsIn("state-machine.ts", "past");
-const inAuthors = mutantsIn("past/authors.ts", "past");
-const inUndo = mutantsIn("past/undo.ts", "past");
-const inStamps = mutantsIn("past/stamps.ts", "past");
+const inAuthors = mutantsIn("history/authors.ts", "past");
+const inUndo = mutantsIn("history/undo.ts", "past");
+const inStamps = mutantsIn("history/stamps.ts", "past");
 const inOrigins = mutantsIn("time/origins.ts", "past");
 const inRights = mutantsIn("auth/rights.ts", "past");
 
@@ -94,7 +94,7 @@ export const PAST_MUTANTS: readonly Mutant[] = [
     "return this.#toWriteKey(key) ?? this.toReadKey(key);",
     "return this.toReadKey(key);",
   ]),
-  mutantsIn("past/past-reads.ts", "past")("A10", "the check of an undo names unreadable keys", [
+  mutantsIn("history/past-reads.ts", "past")("A10", "the check of an undo names unreadable keys", [
     "rights?.toReadKey(key) !== null",
     "rights === null",
   ]),

@@ -4,9 +4,9 @@ import { FORMAT_6_MUTANTS } from "./format-6.js";
 import { PAST_MUTANTS } from "./past.js";
 import { USERS_MUTANTS } from "./users.js";
 
-const ofRule = mutantsIn("sharing/quota-rule.ts", "sharing/sharing");
-const ofCodec = mutantsIn("sharing/prefix-quotas-codec.ts", "sharing/sharing");
-const ofQuotas = mutantsIn("sharing/prefix-quotas.ts", "sharing/sharing");
+const ofRule = mutantsIn("quotas/quota-rule.ts", "quotas/sharing");
+const ofCodec = mutantsIn("quotas/prefix-quotas-codec.ts", "quotas/sharing");
+const ofQuotas = mutantsIn("quotas/prefix-quotas.ts", "quotas/sharing");
 
 /** Each state machine rule has a mutant, except F6 (the node's). Mutants without a rule break command semantics. */
 export const MUTANTS: readonly Mutant[] = [

@@ -1,7 +1,7 @@
 import { standIn } from "@raftkv/kit";
 import type { Past, Version } from "@raftkv/store";
-import { KEY_EXPIRY } from "../../dist/past/authors.js";
-import { withTrace } from "../../dist/past/stamps.js";
+import { KEY_EXPIRY } from "../../dist/history/authors.js";
+import { withTrace } from "../../dist/history/stamps.js";
 
 // The client number in each author's stamps. An undo adds 2 ** 40 to its client's number.
 const CLIENTS: Readonly<Record<string, number>> = { ann: 4, bob: 5, expiry: KEY_EXPIRY, undo: 2 ** 40 + 6 };

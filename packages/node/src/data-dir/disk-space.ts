@@ -3,7 +3,7 @@ import { fileSystemSpace } from "@raftkv/store";
 import type { FileSystemSpace } from "@raftkv/store";
 import { SPACE } from "../base/space-level.js";
 import type { SpaceLevel } from "../base/space-level.js";
-import { Periodic } from "../pace/periodic.js";
+import { Periodic } from "../scheduling/periodic.js";
 import type { Logger } from "../log-lines/logger.js";
 import type { FileSystems } from "./file-systems.js";
 

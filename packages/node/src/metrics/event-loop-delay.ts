@@ -1,7 +1,7 @@
 import { createHistogram, performance } from "node:perf_hooks";
 import { setImmediate, setTimeout } from "@raftkv/base/timers";
 import type { Gauge, Registry } from "prom-client";
-import { nextMultiple } from "../pace/periodic.js";
+import { nextMultiple } from "../scheduling/periodic.js";
 
 /** This is prom-client's interval. Its figures include the interval, so these do too. */
 const BUSY_SAMPLE_MS = 10;

@@ -1,7 +1,7 @@
 import type { Registry } from "prom-client";
 import { registerFamily } from "../base/metric-family.js";
 import type { Group } from "../group/group.js";
-import { BACKGROUND_WORK, BACKUP_OVERDUE_MS } from "../pace/overdue.js";
+import { BACKGROUND_WORK, BACKUP_OVERDUE_MS } from "../scheduling/overdue.js";
 
 export function registerOverdueMetric(
   registry: Registry,

@@ -2,7 +2,7 @@ import { Op, isReadOnly, ownBytes } from "@raftkv/protocol";
 import type { ClientRequest } from "@raftkv/protocol";
 import type { RequestRefusal } from "../base/refusals.js";
 import { overloaded } from "../base/refusals.js";
-import type { KeptAccount } from "../pace/kept-bytes.js";
+import type { KeptAccount } from "../scheduling/kept-bytes.js";
 
 /** Returns true for the common writes. Their memory counts against the write budget, not `KeptRequests` (C2). */
 export function isBulkWrite(request: ClientRequest): boolean {

@@ -1,11 +1,11 @@
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { clearTimeout, delay, performance, setTimeout } from "@raftkv/base/timers";
-import { Periodic } from "../pace/periodic.js";
+import { Periodic } from "../scheduling/periodic.js";
 import type { Timer } from "@raftkv/base/timers";
 import type { Logger } from "../log-lines/logger.js";
 import { RepeatedLines } from "../log-lines/repeated-lines.js";
-import type { KeptBytes } from "../pace/kept-bytes.js";
+import type { KeptBytes } from "../scheduling/kept-bytes.js";
 import { openFilesMax, placesMax, withinFiles } from "../settings/file-limit.js";
 import type { HostPort } from "../settings/host-port.js";
 import type { ClientAddressLimits } from "../settings/limits.js";
@@ -18,7 +18,7 @@ import { createHttpServer } from "./http-server.js";
 import { listen } from "./listen.js";
 import { combineHandlers } from "./protocol-handler.js";
 import type { CombinedHandler, ProtocolConnection, ProtocolHandler } from "./protocol-handler.js";
-import { Scheduler } from "../pace/scheduling/scheduler.js";
+import { Scheduler } from "../scheduling/scheduling/scheduler.js";
 import type { LiveCertificates } from "./tls/live-certificates.js";
 
 /** A stopping node waits this long for clients to read their last replies. */

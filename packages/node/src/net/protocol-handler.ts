@@ -1,8 +1,8 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import type { KeptBytes } from "../pace/kept-bytes.js";
+import type { KeptBytes } from "../scheduling/kept-bytes.js";
 import type { MonitoredConnection } from "./connection-monitor.js";
-import type { ThrottledSocket } from "../pace/scheduling/scheduler.js";
+import type { ThrottledSocket } from "../scheduling/scheduling/scheduler.js";
 
 /**
  * A protocol's hooks into the client address. If several protocols claim a connection or request, the first wins. A

@@ -18,7 +18,7 @@ import {
 import type { PackedFrame } from "@raftkv/protocol";
 import type { ClientOrigin, PeerHello, PeerIdentity, PeerRefusalCode } from "@raftkv/protocol/peer";
 import { clearTimeout, performance, setTimeout } from "@raftkv/base/timers";
-import { Periodic } from "../pace/periodic.js";
+import { Periodic } from "../scheduling/periodic.js";
 import { ConnectionGate, remoteOf } from "../net/connection-gate.js";
 import type { PeerRefusal } from "./formation/peer-refusals.js";
 import type { HostPort } from "../settings/host-port.js";

@@ -15,7 +15,7 @@ import type { AnyLane, PeerAcceptance, PeerIdentity } from "@raftkv/protocol/pee
 import { lookupBy } from "@raftkv/protocol/internal/names";
 import type { NameBook } from "@raftkv/protocol/internal/names";
 import { clearTimeout, performance, setTimeout, type Timer } from "@raftkv/base/timers";
-import { Periodic } from "../pace/periodic.js";
+import { Periodic } from "../scheduling/periodic.js";
 import type { Logger } from "../log-lines/logger.js";
 import { refusalOf, whyNotDialled } from "../net/tls/dial-errors.js";
 import type { LiveCertificates } from "../net/tls/live-certificates.js";

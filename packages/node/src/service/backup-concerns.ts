@@ -1,7 +1,7 @@
 // Derives warnings about the backup from the members' statuses. `raftkv status` and the console both use them, so that
 // they agree. The "promise" is the cluster's record of the backup that it expects (location, key and retention), and a
 // "finding" is a deviation from it.
-import { BACKUP_OVERDUE_MS } from "../pace/overdue.js";
+import { BACKUP_OVERDUE_MS } from "../scheduling/overdue.js";
 import { restoreCommand } from "../settings/backup-location.js";
 import type { NodeStatus } from "./status.js";
 import type { BackupFinding, BackupPromise } from "../backup/promise/findings.js";

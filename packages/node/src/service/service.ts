@@ -19,7 +19,7 @@ import type { RequestRefusal } from "../base/refusals.js";
 import type { ServingData } from "../group/serving.js";
 import type { Logger } from "../log-lines/logger.js";
 import type { ProtocolHandler } from "../net/protocol-handler.js";
-import type { KeptAccount } from "../pace/kept-bytes.js";
+import type { KeptAccount } from "../scheduling/kept-bytes.js";
 import type { NodeOptions } from "../settings/node-options.js";
 import type { NodeStatus } from "./status.js";
 import type { PendingCall } from "./time-left.js";

@@ -10,7 +10,7 @@ const watermarks = mutantsIn("peer/watermarks.ts", "peer/watermarks");
 const judge = mutantsIn("peer/judge.ts", "peer/judge");
 const admission = mutantsIn("peer/peer-admission.ts", "peer/clones");
 const standing = mutantsIn("peer/own-standing.ts", "peer/clones");
-const pace = mutantsIn("group/raft-options.ts", "pace/quiet");
+const pace = mutantsIn("group/raft-options.ts", "scheduling/quiet");
 const checked = mutantsIn("data-dir/checked-json.ts", "data-dir/checked-record");
 
 /** Errors in what members do for each other, and in what they know of each other. */
@@ -62,11 +62,11 @@ export const BETWEEN_MEMBERS: readonly Mutant[] = [
     "configuration !== null",
   ]),
   pace("R34", "a quiet leader sleeps through an expiry", ["ms === 0 || quiet.hasWorkWithin(ms)", "ms === 0"]),
-  mutantsIn("peer/link.ts", "pace/quiet")("R34", "a resting lane outlives its peer", [
+  mutantsIn("peer/link.ts", "scheduling/quiet")("R34", "a resting lane outlives its peer", [
     "this.lanes[other].redialIfResting()",
     "void this.lanes[other]",
   ]),
-  mutantsIn("peer/lane.ts", "pace/quiet")("R34", "a lane in use rests", [
+  mutantsIn("peer/lane.ts", "scheduling/quiet")("R34", "a lane in use rests", [
     "this.#unusedPeriods = 0;\n    // Write",
     "// Write",
   ]),
@@ -143,7 +143,7 @@ export const BETWEEN_MEMBERS: readonly Mutant[] = [
     "if (currentTerm < term)",
     "if (currentTerm < 0)",
   ]),
-  mutantsIn("pace/ticker.ts", "pace/ticker")(
+  mutantsIn("scheduling/ticker.ts", "scheduling/ticker")(
     "R7",
     "the ticks that an idle follower slept through are dropped",
     ["take(nowMs + EARLY_MS, this.#plannedTicks)", "take(nowMs + EARLY_MS)"],

@@ -7,7 +7,7 @@ import type { ClientRequest, WireRequest } from "@raftkv/protocol";
 import { expect } from "chai";
 import { Inbox } from "../../dist/native/inbox.js";
 import { KeptRequests } from "../../dist/native/kept-requests.js";
-import { KeptBytes } from "../../dist/pace/kept-bytes.js";
+import { KeptBytes } from "../../dist/scheduling/kept-bytes.js";
 
 const KIB = 1024;
 const frameOf = (...requests: WireRequest[]): Buffer => Buffer.from(encodeRequests(requests));

@@ -2,7 +2,7 @@ import { EVERYTHING, Op } from "@raftkv/protocol";
 import type { ClientRequest } from "@raftkv/protocol";
 import { expect } from "chai";
 import { KeptRequests } from "../../dist/native/kept-requests.js";
-import { KeptBytes } from "../../dist/pace/kept-bytes.js";
+import { KeptBytes } from "../../dist/scheduling/kept-bytes.js";
 import { HEAD, appendOf, deleteOf, getOf, putOf, txnOf } from "../support/request-values.js";
 
 // `KeptRequests` copies a request's buffers, so that a slow request does not keep its whole frame in memory. It charges

@@ -1,13 +1,13 @@
 import type { CommandResult } from "@raftkv/fsm";
 import { standIn } from "@raftkv/kit";
 import { expect } from "chai";
-import { Scheduler } from "../../dist/pace/scheduling/scheduler.js";
+import { Scheduler } from "../../dist/scheduling/scheduling/scheduler.js";
 import { nextTurn } from "@raftkv/base/timers";
 import { Op, REPLY_ERROR } from "@raftkv/protocol";
 import { ClientState, Connection } from "../../dist/service/connection.js";
 import type { RequestCall, WriteCall } from "../../dist/service/forward/call.js";
 import type { PathRead } from "../../dist/service/reads/read-path.js";
-import { KeptBytes } from "../../dist/pace/kept-bytes.js";
+import { KeptBytes } from "../../dist/scheduling/kept-bytes.js";
 import { Holders } from "../../dist/service/holders/holders.js";
 import { LoadLedger } from "../../dist/service/vitals/load-ledger.js";
 import { ANN, twoUsers } from "../auth/two-users.js";

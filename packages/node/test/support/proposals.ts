@@ -3,7 +3,7 @@ import { singleKey } from "@raftkv/base";
 import { logIndex, term } from "raft-ts";
 import { entryBytes } from "../../dist/group/writes/entry-bodies.js";
 import type { LogProposal } from "../../dist/group/writes/log-proposal.js";
-import type { ByteBudget } from "../../dist/pace/byte-budget.js";
+import type { ByteBudget } from "../../dist/scheduling/byte-budget.js";
 import { ClientProposal } from "../../dist/group/writes/client-proposal.js";
 import type { WriteOrigin } from "../../dist/group/writes/client-proposal.js";
 import { DurationHistogram } from "../../dist/base/duration-histogram.js";

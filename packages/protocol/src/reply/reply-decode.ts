@@ -4,7 +4,7 @@ import { authReplyFromWire } from "../auth/auth-replies.js";
 import { MARKED_CODES, errorCodeOfWire, factOfErrorCode } from "../error-codes.js";
 import { ProtocolError } from "../errors.js";
 import type { LeaderHint } from "../errors.js";
-import { pastReplyFromWire } from "../past/past-replies.js";
+import { pastReplyFromWire } from "../history/past-replies.js";
 import { readColumns } from "./read-columns.js";
 import { keyValuesFromWire, previousFromWire } from "./key-value.js";
 import { leaderFromWire } from "../cluster/leader.js";

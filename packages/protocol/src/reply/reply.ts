@@ -1,5 +1,5 @@
 import type { ListOp, ListPage, Owner, QuotaOutcome } from "../cluster/quotas.js";
-import type { PastReply } from "../past/past-replies.js";
+import type { PastReply } from "../history/past-replies.js";
 import type { ClientLoads, WireUsage } from "../cluster/usage.js";
 import type { AuthReply } from "../auth/auth.js";
 import type { ErrorCode, ErrorFact } from "../error-codes.js";

@@ -24,7 +24,7 @@ import {
   wantTuple,
 } from "./request-fault.js";
 import { wantQuotaChange } from "../cluster/quotas.js";
-import { wantHistoryQuery, wantKeyChange, wantUndoQuery } from "../past/past-requests.js";
+import { wantHistoryQuery, wantKeyChange, wantUndoQuery } from "../history/past-requests.js";
 import type { RouteChange } from "../model.js";
 import type { ClientRequest, PutRequest, WatchRequest } from "./request.js";
 import { wantAppend, wantStreamChange, wantStreamName } from "../stream/stream-requests.js";

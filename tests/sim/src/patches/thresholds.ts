@@ -6,7 +6,7 @@ import type { Patch } from "@raftkv/kit/sim";
  * be derived from the constant while its module loads.
  */
 const THRESHOLDS: readonly (readonly [file: string, name: string, ...small: number[]])[] = [
-  ["client/src/past/undo.ts", "STEP_CHANGES_MAX", 1, 3],
+  ["client/src/history/undo.ts", "STEP_CHANGES_MAX", 1, 3],
   ["client/src/queue/worker/line-view.ts", "PAGE_ENTRIES", 1, 3],
   ["client/src/queue/worker/line-view.ts", "WINDOW_ENTRIES_MAX", 2, 6],
   ["client/src/queue/clock.ts", "FRESH_MS", 1_000],
@@ -18,9 +18,9 @@ const THRESHOLDS: readonly (readonly [file: string, name: string, ...small: numb
   ["fsm/src/apply/loading.ts", "LEASES_AT_ONCE", 1, 2],
   ["fsm/src/apply/selection.ts", "PAGE.limit", 2],
   ["fsm/src/apply/txn-view.ts", "NOTED_KEYS_MAX", 0, 3],
-  ["fsm/src/past/history.ts", "PAGE_VERSIONS", 3, 50],
-  ["fsm/src/past/past-reads.ts", "CHECKED_CHANGES_MAX", 1, 3],
-  ["fsm/src/past/past-reads.ts", "VISITED_CHANGES_MAX", 3, 20],
+  ["fsm/src/history/history.ts", "PAGE_VERSIONS", 3, 50],
+  ["fsm/src/history/past-reads.ts", "CHECKED_CHANGES_MAX", 1, 3],
+  ["fsm/src/history/past-reads.ts", "VISITED_CHANGES_MAX", 3, 20],
   ["fsm/src/state/due-queue.ts", "REMOVED_MIN", 2],
   ["fsm/src/state/items-sample.ts", "SLICE_BYTES", 1, 64],
   ["fsm/src/stream/stream-change.ts", "DELETE_CHUNKS_MAX", 1, 3],

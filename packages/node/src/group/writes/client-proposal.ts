@@ -2,7 +2,7 @@ import type { Command, CommandResult, Envelope } from "@raftkv/fsm";
 import { logIndex, term } from "raft-ts";
 import type { LogIndex, Term } from "raft-ts";
 import { performance } from "@raftkv/base/timers";
-import type { Permitted } from "../../pace/byte-budget.js";
+import type { Permitted } from "../../scheduling/byte-budget.js";
 import type { DurationHistogram } from "../../base/duration-histogram.js";
 import type { LogProposal } from "./log-proposal.js";
 import type { RequestRefusal } from "../../base/refusals.js";

@@ -1,5 +1,5 @@
 import type { PeerIdentity } from "@raftkv/protocol/peer";
-import { Periodic } from "../../pace/periodic.js";
+import { Periodic } from "../../scheduling/periodic.js";
 
 /** The wait is counted in steps, so that time during which the process is suspended does not count. */
 const STEP_MS = 250;

@@ -4,7 +4,7 @@ import { setTimeout } from "@raftkv/base/timers";
 import type { Login } from "../../auth/login.js";
 import type { RequestRefusal } from "../../base/refusals.js";
 import { unavailable } from "../../base/refusals.js";
-import type { KeptAccount } from "../../pace/kept-bytes.js";
+import type { KeptAccount } from "../../scheduling/kept-bytes.js";
 import type { ClientAddress } from "../../net/client-address.js";
 
 /** A deleted user's connection stays this long, so that its last answers and denials arrive. */

@@ -6,7 +6,7 @@ import { performance, setTimeout } from "@raftkv/base/timers";
 import type { Store } from "@raftkv/store";
 import { overPassingQuota, overloaded } from "../../base/refusals.js";
 import type { RequestRefusal } from "../../base/refusals.js";
-import type { KeptBytes } from "../../pace/kept-bytes.js";
+import type { KeptBytes } from "../../scheduling/kept-bytes.js";
 import { hasEnded } from "../time-left.js";
 import type { PendingCall } from "../time-left.js";
 

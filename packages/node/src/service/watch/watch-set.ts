@@ -3,7 +3,7 @@ import type { Login } from "../../auth/login.js";
 import type { AnsweredWrites } from "../forward/answered-writes.js";
 import type { RequestRefusal } from "../../base/refusals.js";
 import { STOPPING } from "../../base/refusals.js";
-import type { KeptAccount } from "../../pace/kept-bytes.js";
+import type { KeptAccount } from "../../scheduling/kept-bytes.js";
 import { eventBytes } from "./change-events.js";
 import type { EventForm, EventSink, Watcher } from "./watcher.js";
 import type { Watches } from "./watches.js";

@@ -4,7 +4,7 @@ import type { KeyRange, WatchRequest } from "@raftkv/protocol";
 import type { Change } from "@raftkv/store";
 import type { Login } from "../../auth/login.js";
 import type { RequestRefusal } from "../../base/refusals.js";
-import type { KeptAccount } from "../../pace/kept-bytes.js";
+import type { KeptAccount } from "../../scheduling/kept-bytes.js";
 import type { ChangeEvents } from "./change-events.js";
 import type { WatchedKeys } from "./watch-index.js";
 

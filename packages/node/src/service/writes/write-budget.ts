@@ -2,8 +2,8 @@ import type { Command } from "@raftkv/fsm";
 import { STOPPING, overloaded } from "../../base/refusals.js";
 import type { RequestRefusal } from "../../base/refusals.js";
 import { detachFromFrame } from "../../group/writes/log-proposal.js";
-import { ByteBudget } from "../../pace/byte-budget.js";
-import type { Permitted } from "../../pace/byte-budget.js";
+import { ByteBudget } from "../../scheduling/byte-budget.js";
+import type { Permitted } from "../../scheduling/byte-budget.js";
 
 /** Writes that wait for a permit may total `limitBytes + WAITING_BYTES`, so a small limit still allows a queue. */
 const WAITING_BYTES = 16 * 1024 * 1024;

@@ -5,7 +5,7 @@ import { standIn, stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
 import { HttpClient } from "../../../dist/http/kv/http-client.js";
 import { requestWith } from "../../support/plain-parts.js";
-import { KeptBytes } from "../../../dist/pace/kept-bytes.js";
+import { KeptBytes } from "../../../dist/scheduling/kept-bytes.js";
 
 const SILENCE_MS = 100;
 const MIB = 2 ** 20;

@@ -1,7 +1,7 @@
 // A `WatchSet` is a group of watches whose events go to one receiver. `open` returns the current revision, or a refusal.
 import { until } from "@raftkv/kit";
 import { expect } from "chai";
-import { KeptBytes } from "../../../dist/pace/kept-bytes.js";
+import { KeptBytes } from "../../../dist/scheduling/kept-bytes.js";
 import { WatchSet } from "../../../dist/service/watch/watch-set.js";
 import { Watches } from "../../../dist/service/watch/watches.js";
 import { NOBODY, twoUsers } from "../../auth/two-users.js";

@@ -7,7 +7,7 @@ import { startHandlerRuns } from "./handler-runs.js";
 import { orderedJobs } from "./ordered-jobs.js";
 import { startPipelines } from "./pipelines.js";
 import { etcdModel } from "./etcd/etcd-model.js";
-import { past, pastJobs, pastUsers } from "./past/past.js";
+import { past, pastJobs, pastUsers } from "./history/past.js";
 import { quotas } from "./quotas.js";
 import { reads } from "./reads/reads.js";
 import { releases } from "./releases/releases.js";

@@ -79,12 +79,12 @@ export const UPKEEP_MARKS: readonly Mark[] = [
   },
   {
     name: "a sleeping ticker is woken",
-    file: "node/src/pace/ticker.ts",
+    file: "node/src/scheduling/ticker.ts",
     before: "this.#clock.take(performance.now());",
   },
   {
     name: "a stalled process drops the ticks that it missed",
-    file: "node/src/pace/ticker.ts",
+    file: "node/src/scheduling/ticker.ts",
     before: "return Math.min(dueTicks,",
     when: "dueTicks > this.ticksMax",
   },

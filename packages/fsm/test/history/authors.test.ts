@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { AUTHORS_MAX, Authors } from "../../dist/past/authors.js";
+import { AUTHORS_MAX, Authors } from "../../dist/history/authors.js";
 
 // Clients are numbered from 4, because 1 to 3 stand for the cluster itself. `wrote` takes a client's label or number,
 // and a revision.

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import type { Past } from "@raftkv/store";
 import type { KeyChange } from "@raftkv/protocol";
-import { judge, loadUndo } from "../../dist/past/undo.js";
+import { judge, loadUndo } from "../../dist/history/undo.js";
 import { dueMark } from "../../dist/state/lease-numbers.js";
 import { keyHistory } from "../support/key-history.js";
 import { MachineState } from "../../dist/state/machine-state.js";

@@ -2,7 +2,7 @@ import { standIn } from "@raftkv/kit";
 import { expect } from "chai";
 import type { Author } from "@raftkv/protocol";
 import { REVERT_FORMAT } from "../../dist/command/log-format.js";
-import { EntryStamp, isBy, isOfExpiry, isOfUndo, meaningOf } from "../../dist/past/stamps.js";
+import { EntryStamp, isBy, isOfExpiry, isOfUndo, meaningOf } from "../../dist/history/stamps.js";
 
 const [ROOT, ANN, BOB] = [1, 2, 3];
 const DELETED_USER = 9;

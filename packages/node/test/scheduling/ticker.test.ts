@@ -3,8 +3,8 @@ import { closeWithTest, stoppedClock, until } from "@raftkv/kit";
 import type { RaftStatus } from "raft-ts";
 import { serverId } from "raft-ts";
 import { idleTicksOf } from "../../dist/group/raft-options.js";
-import { Periodic, nextMultiple } from "../../dist/pace/periodic.js";
-import { TickClock, Ticker } from "../../dist/pace/ticker.js";
+import { Periodic, nextMultiple } from "../../dist/scheduling/periodic.js";
+import { TickClock, Ticker } from "../../dist/scheduling/ticker.js";
 import { statusWith } from "../support/core-values.js";
 
 /** Returns the number of ticks that the clock yields at each of these times. */

@@ -7,7 +7,7 @@ import { nameOf } from "../bytes/bytes.js";
 import { QUOTAS_FORMAT } from "../command/log-format.js";
 import { refused } from "../command/result.js";
 import type { CommandResult, Refused } from "../command/result.js";
-import type { Authors, ClientRef } from "../past/authors.js";
+import type { Authors, ClientRef } from "../history/authors.js";
 import type { Settings } from "../state/settings.js";
 import { DEFAULT_STREAMS_MAX } from "../state/settings.js";
 import { encodePiece } from "../state/small-state.js";

@@ -1,6 +1,6 @@
 import { expect } from "chai";
-import type { Search } from "../../dist/past/selection.js";
-import { Walk, lastDeletion, lastRun, runFrom } from "../../dist/past/selection.js";
+import type { Search } from "../../dist/history/selection.js";
+import { Walk, lastDeletion, lastRun, runFrom } from "../../dist/history/selection.js";
 import { dueMark } from "../../dist/state/lease-numbers.js";
 import { keyHistory } from "../support/key-history.js";
 

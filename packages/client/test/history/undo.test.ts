@@ -1,7 +1,7 @@
 import { DEFAULT_LIMITS } from "@raftkv/protocol";
 import type { UndoQuery, UndoVerdict } from "@raftkv/protocol";
 import { expect } from "chai";
-import { runUndo } from "../../dist/past/undo.js";
+import { runUndo } from "../../dist/history/undo.js";
 import { Layout } from "../../dist/queue/layout.js";
 
 // `runUndo` asks the cluster for a verdict on each selected key, and then takes the changes back in steps. It serves

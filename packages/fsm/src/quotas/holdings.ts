@@ -2,7 +2,7 @@
 // machine, and connections and watches on each node.
 import type { Owner } from "@raftkv/protocol/quotas";
 import { textOf } from "../bytes/bytes.js";
-import { splitLabel } from "../past/authors.js";
+import { splitLabel } from "../history/authors.js";
 
 /** A user, or a client that has not logged in. A user goes by its name, so a deleted user is still known as a holder. */
 export type Holder = `user ${string}` | `client ${string}`;

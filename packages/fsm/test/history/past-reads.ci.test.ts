@@ -5,7 +5,7 @@ import type { HistoryQuery, KeyRange, UndoQuery } from "@raftkv/protocol";
 import { CompactedError, FutureRevisionError } from "@raftkv/store";
 import type { Version } from "@raftkv/store";
 import { expect } from "chai";
-import { PastReads } from "../../dist/past/past-reads.js";
+import { PastReads } from "../../dist/history/past-reads.js";
 import { MachineState } from "../../dist/state/machine-state.js";
 import { addUser, change, range } from "../auth/support.js";
 import type { TestLog } from "../support/log.js";

@@ -1,6 +1,6 @@
 import { expect } from "chai";
-import { KeptBytes } from "../../dist/pace/kept-bytes.js";
-import type { KeptAccount } from "../../dist/pace/kept-bytes.js";
+import { KeptBytes } from "../../dist/scheduling/kept-bytes.js";
+import type { KeptAccount } from "../../dist/scheduling/kept-bytes.js";
 
 // `KeptBytes` limits the memory that requests in progress and watches occupy. Each client has an account, which `take`
 // charges and `give` refunds.

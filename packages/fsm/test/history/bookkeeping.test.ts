@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { isOfLock } from "../../dist/past/bookkeeping.js";
+import { isOfLock } from "../../dist/history/bookkeeping.js";
 import { keyHistory } from "../support/key-history.js";
 
 describe("isOfLock", () => {

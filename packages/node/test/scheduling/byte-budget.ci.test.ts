@@ -3,8 +3,8 @@
 import { expect } from "chai";
 import { logIndex, term } from "raft-ts";
 import { byTier, seeds } from "@raftkv/kit";
-import { ByteBudget } from "../../dist/pace/byte-budget.js";
-import type { Permitted } from "../../dist/pace/byte-budget.js";
+import { ByteBudget } from "../../dist/scheduling/byte-budget.js";
+import type { Permitted } from "../../dist/scheduling/byte-budget.js";
 import type { ClientProposal } from "../../dist/group/writes/client-proposal.js";
 import type { LogProposal } from "../../dist/group/writes/log-proposal.js";
 import { PendingWrites } from "../../dist/group/writes/pending-writes.js";
