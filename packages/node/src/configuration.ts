@@ -1,8 +1,8 @@
 /** Exports a node's settings and their parsers. This module loads twenty times faster than the whole node. */
 export { exitCodeOf } from "./base/errors.js";
-export type { Knob } from "./settings/knobs/knob.js";
-export { KNOBS } from "./settings/knobs/knobs.js";
-export type { KnobName } from "./settings/knobs/knobs.js";
+export type { NumericSetting } from "./settings/numeric/numeric-setting.js";
+export { NUMERIC_SETTINGS } from "./settings/numeric/table.js";
+export type { NumericName } from "./settings/numeric/table.js";
 export { MEMBERS_ALLOWED, parseMembers, parseNodeOptions } from "./settings/options.js";
 export type { StartOptions } from "./settings/given-options.js";
 export type { InitialMember, NodeOptions } from "./settings/node-options.js";

@@ -5,7 +5,7 @@ import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { setTimeout } from "@raftkv/base/timers";
 import { Periodic } from "./scheduling/periodic.js";
-import { MIB } from "./settings/knobs/knob.js";
+import { MIB } from "./settings/numeric/numeric-setting.js";
 import { isMemoryTight } from "./settings/memory-limit.js";
 
 /**

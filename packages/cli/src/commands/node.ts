@@ -1,6 +1,6 @@
 import type { StartReport } from "@raftkv/node";
 import {
-  KNOBS,
+  NUMERIC_SETTINGS,
   SETTINGS,
   environmentNameOf,
   exitCodeOf,
@@ -55,15 +55,15 @@ export function nodeOptions(): Record<string, Options> {
       kind === "switch"
         ? { type: "boolean", describe: description }
         : textOption(description, fallback ?? undefined);
-  for (const [name, knob] of Object.entries(KNOBS))
-    options[name] = textOption(knob.description, defaultText(knob));
+  for (const [name, numeric] of Object.entries(NUMERIC_SETTINGS))
+    options[name] = textOption(numeric.description, defaultText(numeric));
   return options;
 }
 
-function defaultText(knob: (typeof KNOBS)[keyof typeof KNOBS]): string {
+function defaultText(numeric: (typeof NUMERIC_SETTINGS)[keyof typeof NUMERIC_SETTINGS]): string {
   // A default of 0 that the range excludes must be written as its word.
-  if (knob.default < knob.min && "zero" in knob) return knob.zero;
-  return knob.unit === "bytes" ? sizeText(knob.default) : String(knob.default);
+  if (numeric.default < numeric.min && "zero" in numeric) return numeric.zero;
+  return numeric.unit === "bytes" ? sizeText(numeric.default) : String(numeric.default);
 }
 
 function sizeText(bytes: number): string {

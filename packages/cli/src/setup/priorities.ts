@@ -1,4 +1,4 @@
-import { KNOBS } from "@raftkv/node/configuration";
+import { NUMERIC_SETTINGS } from "@raftkv/node/configuration";
 import { usageError } from "@raftkv/base/command";
 import { wordsOf } from "./machines.js";
 import type { Machine } from "./machines.js";
@@ -6,7 +6,7 @@ import type { Machine } from "./machines.js";
 /** Applies `--leader-priority NAME=NUMBER,…`. A single machine needs no name. @throws {CliError} USAGE. */
 export function withPriorities(machines: readonly Machine[], text: string | null): readonly Machine[] {
   if (text === null) return machines;
-  const { max } = KNOBS.leaderPriority;
+  const { max } = NUMERIC_SETTINGS.leaderPriority;
   const names = machines.map(({ name }) => name);
   const priorities = new Map<string, number>();
   const words = wordsOf(text);

@@ -1,6 +1,6 @@
 import { mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { KNOBS, SETTINGS, flagOf } from "@raftkv/node";
+import { NUMERIC_SETTINGS, SETTINGS, flagOf } from "@raftkv/node";
 import { expect } from "chai";
 import { directoryForEachTest } from "@raftkv/kit";
 import { COMMANDS as COMMAND_GROUPS } from "../../dist/commands.js";
@@ -96,7 +96,7 @@ describe("raftkv --help", () => {
 });
 
 describe("raftkv node start --help", () => {
-  const allFlags = ["config", ...Object.keys(SETTINGS), ...Object.keys(KNOBS)].map(flagOf);
+  const allFlags = ["config", ...Object.keys(SETTINGS), ...Object.keys(NUMERIC_SETTINGS)].map(flagOf);
 
   async function settingsIn(flag: string): Promise<string[]> {
     const { code, out } = await raftkv(["node", "start", flag]);

@@ -48,8 +48,8 @@ export function appendBytesFault(records: Uint8Array, limits: Limits): RaftKvErr
   return records.length > bytes ? appendTooLarge(records.length, "bytes", bytes, "append-bytes") : null;
 }
 
-export function appendTooLarge(found: number, what: string, limit: number, knob: string): RaftKvError {
-  const message = `the append has ${found} ${what}, the cluster takes ${limit} (--max-${knob})`;
+export function appendTooLarge(found: number, what: string, limit: number, numeric: string): RaftKvError {
+  const message = `the append has ${found} ${what}, the cluster takes ${limit} (--max-${numeric})`;
   return new RaftKvError("TOO_LARGE", message, { limit });
 }
 

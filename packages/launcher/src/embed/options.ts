@@ -1,7 +1,7 @@
 import { isIP } from "node:net";
 import { resolve } from "node:path";
-import { KNOBS, environmentNameOf, flagOf, parseNodeOptions } from "@raftkv/node/configuration";
-import type { KnobName, RawNodeOptions } from "@raftkv/node/configuration";
+import { NUMERIC_SETTINGS, environmentNameOf, flagOf, parseNodeOptions } from "@raftkv/node/configuration";
+import type { NumericName, RawNodeOptions } from "@raftkv/node/configuration";
 import { isLoopback, splitAddress } from "../base/address.js";
 import type { Environment } from "../cluster/node-environment.js";
 import { EmbedError } from "./errors.js";
@@ -28,7 +28,7 @@ const SETTINGS = Object.keys({
   consoleHosts: true,
   fsmSyncMode: true,
   logLevel: true,
-} satisfies Record<Exclude<keyof EmbedSettings, KnobName>, true>).concat(Object.keys(KNOBS));
+} satisfies Record<Exclude<keyof EmbedSettings, NumericName>, true>).concat(Object.keys(NUMERIC_SETTINGS));
 
 /** Maps the flags in the node's error messages to the options that the service has written. */
 const OPTION_OF_FLAG = new Map([

@@ -1,5 +1,5 @@
 import type { Client, ConnectOptions, RequestOptions } from "@raftkv/client";
-import type { KnobName, RawNodeOptions } from "@raftkv/node/configuration";
+import type { NumericName, RawNodeOptions } from "@raftkv/node/configuration";
 
 export interface EmbedOptions {
   /** The name of this copy of the service. It must be a key of `members`. */
@@ -20,7 +20,7 @@ export interface EmbedOptions {
 
 export type EmbedSettings = Pick<
   RawNodeOptions,
-  | KnobName
+  | NumericName
   | "join"
   | "clusterId"
   | "listenClient"

@@ -3,7 +3,7 @@ import { majority } from "raft-ts";
 import { SPACE } from "../base/space-level.js";
 import type { SpaceReport } from "../base/space-level.js";
 import type { FitnessReport } from "../base/fitness-report.js";
-import { KNOBS } from "../settings/knobs/knobs.js";
+import { NUMERIC_SETTINGS } from "../settings/numeric/table.js";
 import type { Group } from "./group.js";
 
 /** A member has caught up if it has what was committed one look earlier. That holds under any steady load. */
@@ -13,7 +13,11 @@ const FAR_SLOWER = { factor: 4, ms: 20 };
 /** A disk that has hung is likely to hang again within this time. */
 const LATELY_MS = 60_000;
 /** Stands in until a member has reported. */
-const UNREPORTED: FitnessReport = { priority: KNOBS.leaderPriority.default, isFit: true, isStopping: false };
+const UNREPORTED: FitnessReport = {
+  priority: NUMERIC_SETTINGS.leaderPriority.default,
+  isFit: true,
+  isStopping: false,
+};
 
 /** A successor can have these flaws, from the mildest to the worst. Each reason for a hand-over tolerates some. */
 export const FLAW = {

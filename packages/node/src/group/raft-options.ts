@@ -2,7 +2,7 @@
 import { DEFAULT_RAFT_LIMITS, serverId } from "raft-ts";
 import type { Configuration, RaftOptions, RaftStatus, ServerId } from "raft-ts";
 import type { NodeRecord } from "../data-dir/node-record.js";
-import { KNOBS } from "../settings/knobs/knobs.js";
+import { NUMERIC_SETTINGS } from "../settings/numeric/table.js";
 import type { NodeOptions } from "../settings/node-options.js";
 import { inflightBytesMax } from "./inflight-bytes.js";
 
@@ -38,7 +38,10 @@ export function raftOptions(options: NodeOptions, record: NodeRecord, bootEpoch:
 export function skippedTicks({ tickMs }: NodeOptions, raft: RaftOptions, { lease }: Configuration): number {
   // With leader leases, a restarted server may still owe its leader a whole timeout (R19).
   if (lease) return 0;
-  return Math.min(raft.electionTimeoutTicks - 1, Math.floor(KNOBS.electionTimeoutMs.default / tickMs));
+  return Math.min(
+    raft.electionTimeoutTicks - 1,
+    Math.floor(NUMERIC_SETTINGS.electionTimeoutMs.default / tickMs),
+  );
 }
 
 /** A server's Raft timings, rounded to whole ticks. */

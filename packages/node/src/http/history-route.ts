@@ -4,8 +4,8 @@ import type { Login } from "../auth/login.js";
 import type { RequestRefusal } from "../base/refusals.js";
 import { refusalOf } from "../service/refusals.js";
 import type { Service } from "../service/service.js";
-import { knobAllowed, parseKnob } from "../settings/knobs/knob.js";
-import { KNOBS } from "../settings/knobs/knobs.js";
+import { allowedValues, parseNumeric } from "../settings/numeric/numeric-setting.js";
+import { NUMERIC_SETTINGS } from "../settings/numeric/table.js";
 
 const NOT_UPGRADED: RequestRefusal = {
   code: "NOT_UPGRADED",
@@ -21,9 +21,9 @@ export async function setHistoryLimit(
   login: Login,
   keep: string,
 ): Promise<RequestRefusal | null> {
-  const keepMs = parseKnob(KNOBS.historyKeepMs, keep);
+  const keepMs = parseNumeric(NUMERIC_SETTINGS.historyKeepMs, keep);
   if (keepMs === null && keep !== "unset") {
-    const message = `keep is "${keep}", but must be unset, or ${knobAllowed(KNOBS.historyKeepMs)}`;
+    const message = `keep is "${keep}", but must be unset, or ${allowedValues(NUMERIC_SETTINGS.historyKeepMs)}`;
     return { code: "INVALID_ARGUMENT", message };
   }
   // The log format never decreases, so every leader accepts a format that this node has applied (F10).

@@ -1,13 +1,13 @@
 import { fstatSync, writeSync } from "node:fs";
 import { performance } from "@raftkv/base/timers";
-import { KNOBS } from "../settings/knobs/knobs.js";
-import type { KnobValues } from "../settings/knobs/knobs.js";
+import { NUMERIC_SETTINGS } from "../settings/numeric/table.js";
+import type { NumericValues } from "../settings/numeric/table.js";
 import { LineOutput } from "./line-output.js";
 import type { WriteNow } from "./line-output.js";
 
 const EXIT_RETRY_MS = 5;
 
-export type LogLimits = Pick<KnobValues, "logUnreadBytes" | "logExitWaitMs">;
+export type LogLimits = Pick<NumericValues, "logUnreadBytes" | "logExitWaitMs">;
 
 /** Node.js's internal handle of a pipe, socket or terminal. Files and the streams of worker threads have none. */
 interface WithHandle {
@@ -17,8 +17,8 @@ interface WithHandle {
 /** One output per file descriptor, shared by all nodes in the process so that partly written lines do not mix. */
 const outputs = new Map<1 | 2, LineOutput>();
 let limits: LogLimits = {
-  logUnreadBytes: KNOBS.logUnreadBytes.default,
-  logExitWaitMs: KNOBS.logExitWaitMs.default,
+  logUnreadBytes: NUMERIC_SETTINGS.logUnreadBytes.default,
+  logExitWaitMs: NUMERIC_SETTINGS.logExitWaitMs.default,
 };
 
 /** Returns the output for log lines. If a process runs several nodes, the limits of the last node apply. */

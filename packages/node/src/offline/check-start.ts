@@ -18,7 +18,7 @@ import {
   warningsAboutRestored,
 } from "../data-dir/restored.js";
 import { hasHadCluster } from "../data-dir/cluster-file.js";
-import { KNOBS } from "../settings/knobs/knobs.js";
+import { NUMERIC_SETTINGS } from "../settings/numeric/table.js";
 import { readNodeOptions } from "../settings/options.js";
 import { readQuarantine } from "../data-dir/quarantine.js";
 import { SETTINGS } from "../settings/setting-table.js";
@@ -33,9 +33,9 @@ import type { NodeOptions } from "../settings/node-options.js";
 import { Settings } from "../settings/sources.js";
 import type { RawNodeOptions } from "../settings/sources.js";
 
-const OPTIONS = [...Object.keys(SETTINGS), ...Object.keys(KNOBS)] as (
+const OPTIONS = [...Object.keys(SETTINGS), ...Object.keys(NUMERIC_SETTINGS)] as (
   | keyof typeof SETTINGS
-  | keyof typeof KNOBS
+  | keyof typeof NUMERIC_SETTINGS
 )[];
 
 /** raftkv's environment variables that are not node settings. */

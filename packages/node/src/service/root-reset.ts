@@ -13,7 +13,7 @@ import { requireOwner } from "../offline/owner.js";
 import { WriteCall } from "./forward/call.js";
 import type { Forwarder } from "./forward/forwarder.js";
 import type { Logger } from "../log-lines/logger.js";
-import { AUTH_KNOBS } from "../settings/knobs/auth-knobs.js";
+import { AUTH_SETTINGS } from "../settings/numeric/auth.js";
 import { validatePassword } from "../auth/changes.js";
 import { hashWith, newSecret, newSetting } from "../auth/passwords/scrypt.js";
 
@@ -30,7 +30,7 @@ const RETRY_MS = 500;
 export async function prepareRootReset(
   dataDir: string,
   password: Uint8Array,
-  cost: number = AUTH_KNOBS.passwordCost.default,
+  cost: number = AUTH_SETTINGS.passwordCost.default,
 ): Promise<void> {
   // A reset during a drill must never reach production (R40).
   if (hasDrill(dataDir)) return prepareRootReset(drillOf(dataDir), password, cost);

@@ -6,7 +6,7 @@ import { nearestName } from "@raftkv/protocol/options";
 import type * as Yaml from "yaml";
 import type { LineCounter, Pair, YAMLMap } from "yaml";
 import { filePath } from "./given-path.js";
-import { KNOBS } from "./knobs/knobs.js";
+import { NUMERIC_SETTINGS } from "./numeric/table.js";
 import { SETTINGS } from "./setting-table.js";
 import { ConfigurationError, flagOf, keyOf } from "./settings.js";
 import type { Given } from "./settings.js";
@@ -21,7 +21,7 @@ const CONFIG_DIR = /^\$\{configDir\}(?=\/|$)/;
 const PATH_OPTION = /(?:Dir|File)$/;
 
 const OPTION_OF_KEY: ReadonlyMap<string, string> = new Map(
-  [...Object.keys(SETTINGS), ...Object.keys(KNOBS)].map((option) => [keyOf(option), option]),
+  [...Object.keys(SETTINGS), ...Object.keys(NUMERIC_SETTINGS)].map((option) => [keyOf(option), option]),
 );
 
 /** A YAML config file: one map whose keys are the flags without the leading dashes, as in `tick-ms: 10`. */

@@ -1,13 +1,13 @@
-import { knobAllowed, parseKnob } from "./knobs/knob.js";
-import { AUTO_DEFAULTS, KNOBS } from "./knobs/knobs.js";
-import type { KnobName, KnobValues } from "./knobs/knobs.js";
+import { allowedValues, parseNumeric } from "./numeric/numeric-setting.js";
+import { AUTO_DEFAULTS, NUMERIC_SETTINGS } from "./numeric/table.js";
+import type { NumericName, NumericValues } from "./numeric/table.js";
 import { defaultOf } from "./memory-limit.js";
 import type { NodeOptions } from "./node-options.js";
 import { ConfigurationError } from "./settings.js";
 import { SETTING_NAMES, refuseUnknown } from "./unknown-settings.js";
 
-/** The options that a program passes. A numeric setting ("knob") that is left out gets its default. */
-interface GivenNodeOptions extends Omit<NodeOptions, KnobName>, Partial<KnobValues> {}
+/** The options that a program passes. A numeric setting that is left out gets its default. */
+interface GivenNodeOptions extends Omit<NodeOptions, NumericName>, Partial<NumericValues> {}
 
 /** The options of `startNode` and `runNode`. A time may also be a text with a unit, such as `"1h"`. */
 export type StartOptions = {
@@ -29,13 +29,13 @@ const OPTION_NAMES = [
   "peerCertificates",
 ];
 
-/** Fills in the defaults of missing knobs, and refuses unknown fields. */
+/** Fills in the defaults of missing settings, and refuses unknown fields. */
 export function withDefaults(given: StartOptions): NodeOptions {
   refuseUnknown("startNode()", given, OPTION_NAMES);
-  const names = Object.keys(KNOBS) as KnobName[];
+  const names = Object.keys(NUMERIC_SETTINGS) as NumericName[];
   const defaults = given.auto === true ? AUTO_DEFAULTS : {};
   const memoryBytes = memoryBytesOf(given);
-  const knobs = Object.fromEntries(
+  const numbers = Object.fromEntries(
     names.map((name) => [
       name,
       numberOf(name, given[name]) ?? defaults[name] ?? defaultOf(name, memoryBytes),
@@ -45,7 +45,7 @@ export function withDefaults(given: StartOptions): NodeOptions {
     isHeartbeatGiven: given.heartbeatMs !== undefined,
     isBackupKeepGiven: given.backupKeepMs !== undefined,
     ...given,
-    ...(knobs as KnobValues),
+    ...(numbers as NumericValues),
   };
 }
 
@@ -53,13 +53,13 @@ export function memoryBytesOf(given: StartOptions): number {
   return numberOf("memoryBytes", given.memoryBytes) ?? 0;
 }
 
-/** @throws {ConfigurationError} if the knob is given as a text that is malformed or out of range. */
-function numberOf(name: KnobName, given: number | string | undefined): number | undefined {
+/** @throws {ConfigurationError} if the setting is given as a text that is malformed or out of range. */
+function numberOf(name: NumericName, given: number | string | undefined): number | undefined {
   if (typeof given !== "string") return given;
-  const knob = KNOBS[name];
+  const numeric = NUMERIC_SETTINGS[name];
   // A number is taken unchecked, even if it comes as a text.
   if (!Number.isNaN(Number(given))) return Number(given);
-  const value = parseKnob(knob, given);
-  if (value === null) throw new ConfigurationError(name, given, knobAllowed(knob));
+  const value = parseNumeric(numeric, given);
+  if (value === null) throw new ConfigurationError(name, given, allowedValues(numeric));
   return value;
 }

@@ -1,10 +1,10 @@
 // Sizes the node's caches as shares of its memory limit, which comes from `--memory-bytes` or from the container.
-import { MIB } from "./knobs/knob.js";
-import { KNOBS } from "./knobs/knobs.js";
-import type { KnobName } from "./knobs/knobs.js";
+import { MIB } from "./numeric/numeric-setting.js";
+import { NUMERIC_SETTINGS } from "./numeric/table.js";
+import type { NumericName } from "./numeric/table.js";
 
 /** The largest fraction of the memory limit that each cache takes by default. */
-const SHARES: Partial<Record<KnobName, number>> = {
+const SHARES: Partial<Record<NumericName, number>> = {
   storeHeaderBytes: 1 / 8,
   storeCacheBytes: 1 / 16,
   walMemtableBytes: 1 / 64,
@@ -46,10 +46,10 @@ export function answerMemoryBytes(memoryBytes: number): number {
   return ANSWERS_SHARE * limitOf(memoryBytes);
 }
 
-/** Returns a knob's default, which for a cache is lower under a small memory limit. */
-export function defaultOf(name: KnobName, memoryBytes: number): number {
+/** Returns a setting's default, which for a cache is lower under a small memory limit. */
+export function defaultOf(name: NumericName, memoryBytes: number): number {
   const share = SHARES[name];
-  const usual = KNOBS[name].default;
+  const usual = NUMERIC_SETTINGS[name].default;
   const limit = limitOf(memoryBytes);
   if (share === undefined || (memoryBytes === 0 && limit >= USUAL_FROM_BYTES)) return usual;
   const bytes = (isMemoryTight(memoryBytes) ? Math.min(share, TIGHT_SHARE_MAX) : share) * limit;

@@ -1,6 +1,6 @@
 import type { CertificateFiles } from "./certificates.js";
 import type { HostPort } from "./host-port.js";
-import type { KnobValues } from "./knobs/knobs.js";
+import type { NumericValues } from "./numeric/table.js";
 import type { LogLevel, LogStyle } from "./log-levels.js";
 
 export const STATUS_ACCESSES = ["anybody", "login", "root"] as const;
@@ -13,7 +13,7 @@ export interface InitialMember extends HostPort {
 }
 
 /** A node's validated options. Times are in milliseconds, and sizes in bytes. */
-export interface NodeOptions extends KnobValues, TlsOptions, BackupOptions {
+export interface NodeOptions extends NumericValues, TlsOptions, BackupOptions {
   readonly name: string;
   /** An absolute path. */
   readonly dataDir: string;

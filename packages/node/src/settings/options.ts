@@ -13,10 +13,10 @@ import {
   parseHostPort,
 } from "./host-port.js";
 import type { HostPort } from "./host-port.js";
-import { knobAllowed, parseKnob } from "./knobs/knob.js";
-import { AUTO_DEFAULTS, KNOBS } from "./knobs/knobs.js";
+import { allowedValues, parseNumeric } from "./numeric/numeric-setting.js";
+import { AUTO_DEFAULTS, NUMERIC_SETTINGS } from "./numeric/table.js";
 import { defaultOf } from "./memory-limit.js";
-import type { KnobName, KnobValues } from "./knobs/knobs.js";
+import type { NumericName, NumericValues } from "./numeric/table.js";
 import { LOG_LEVELS, LOG_STYLES } from "./log-levels.js";
 import type { LogLevel, LogStyle } from "./log-levels.js";
 import type { InitialMember, NodeOptions, TlsOptions } from "./node-options.js";
@@ -90,42 +90,48 @@ function readDataDir(settings: Settings): string {
   return directoryPath(given);
 }
 
-function readKnobs(settings: Settings): KnobValues {
-  const values: Partial<Record<KnobName, number>> = {};
+function readNumbers(settings: Settings): NumericValues {
+  const values: Partial<Record<NumericName, number>> = {};
   const defaults = settings.isOn("auto") ? AUTO_DEFAULTS : {};
-  const givenValue = (name: KnobName): number | null =>
-    settings.parsed(name, knobAllowed(KNOBS[name]), (text) => parseKnob(KNOBS[name], text));
+  const givenValue = (name: NumericName): number | null =>
+    settings.parsed(name, allowedValues(NUMERIC_SETTINGS[name]), (text) =>
+      parseNumeric(NUMERIC_SETTINGS[name], text),
+    );
   const memoryBytes = givenValue("memoryBytes") ?? 0;
-  for (const name of Object.keys(KNOBS) as KnobName[])
+  for (const name of Object.keys(NUMERIC_SETTINGS) as NumericName[])
     values[name] = givenValue(name) ?? defaults[name] ?? defaultOf(name, memoryBytes);
-  return values as KnobValues;
+  return values as NumericValues;
 }
 
 /** Returns the smallest frame limit that fits the largest put plus overhead: 1/16 of the put, and at least 4 KiB. */
-function leastFrameBytes({ maxKeyBytes, maxValueBytes }: KnobValues): number {
+function leastFrameBytes({ maxKeyBytes, maxValueBytes }: NumericValues): number {
   const largestPut = maxKeyBytes + maxValueBytes;
   return largestPut + Math.max(4096, largestPut >> 4);
 }
 
-/** Checks the constraints between knobs. Their individual ranges have already been checked. */
-function checkKnobs(settings: Settings, knobs: KnobValues): void {
-  const requireThat = (holds: boolean, name: KnobName, allowed: string): void => {
-    if (!holds) throw new ConfigurationError(settings.nameOf(name), String(knobs[name]), allowed);
+/** Checks the constraints between settings. Their individual ranges have already been checked. */
+function checkNumbers(settings: Settings, numbers: NumericValues): void {
+  const requireThat = (holds: boolean, name: NumericName, allowed: string): void => {
+    if (!holds) throw new ConfigurationError(settings.nameOf(name), String(numbers[name]), allowed);
   };
-  requireThat(knobs.heartbeatMs >= knobs.tickMs, "heartbeatMs", `at least --tick-ms (${knobs.tickMs})`);
+  requireThat(numbers.heartbeatMs >= numbers.tickMs, "heartbeatMs", `at least --tick-ms (${numbers.tickMs})`);
   requireThat(
     // With fewer than three heartbeats per timeout, one lost heartbeat could start an election.
-    knobs.electionTimeoutMs >= 3 * knobs.heartbeatMs,
+    numbers.electionTimeoutMs >= 3 * numbers.heartbeatMs,
     "electionTimeoutMs",
-    `at least three times --heartbeat-ms (${knobs.heartbeatMs})`,
+    `at least three times --heartbeat-ms (${numbers.heartbeatMs})`,
   );
-  const largestPut = knobs.maxKeyBytes + knobs.maxValueBytes;
+  const largestPut = numbers.maxKeyBytes + numbers.maxValueBytes;
   requireThat(
-    knobs.maxFrameBytes >= leastFrameBytes(knobs),
+    numbers.maxFrameBytes >= leastFrameBytes(numbers),
     "maxFrameBytes",
     `larger than --max-key-bytes plus --max-value-bytes (${largestPut}) by a sixteenth and 4096 at least`,
   );
-  requireThat(knobs.maxTtlMs >= knobs.minTtlMs, "maxTtlMs", `at least --min-ttl-ms (${knobs.minTtlMs})`);
+  requireThat(
+    numbers.maxTtlMs >= numbers.minTtlMs,
+    "maxTtlMs",
+    `at least --min-ttl-ms (${numbers.minTtlMs})`,
+  );
 }
 
 /** Listening on a network without TLS exposes all data, so it requires --insecure (C9). */
@@ -278,8 +284,8 @@ export function readNodeOptions(settings: Settings): NodeOptions {
   const givenMode = settings.given("fsmSyncMode");
   const fsmSyncMode = parseFsmSyncMode(givenMode?.text, givenMode?.setting);
   const insecure = settings.isOn("insecure");
-  const knobs = readKnobs(settings);
-  checkKnobs(settings, knobs);
+  const numbers = readNumbers(settings);
+  checkNumbers(settings, numbers);
   const name = settings.required("name", NAME_ALLOWED, parseName);
   const dataDir = readDataDir(settings);
   const tls = readTlsOptions(settings);
@@ -313,7 +319,7 @@ export function readNodeOptions(settings: Settings): NodeOptions {
     authWithoutPeerTls: settings.isOn("authWithoutPeerTls"),
     isHeartbeatGiven: settings.given("heartbeatMs") !== null,
     isBackupKeepGiven: settings.given("backupKeepMs") !== null,
-    ...knobs,
+    ...numbers,
     hasDefaultBandwidth: settings.given("snapshotBytesPerSecond") === null,
     unsetLogTail: (["logKeepBytes", "logKeepEntries"] as const).filter((one) => settings.given(one) === null),
   };

@@ -1,5 +1,5 @@
 // The longer intervals that an idle node uses, so that it wakes up less often.
-import { KNOBS } from "./knobs/knobs.js";
+import { NUMERIC_SETTINGS } from "./numeric/table.js";
 import type { NodeOptions } from "./node-options.js";
 
 /**
@@ -14,8 +14,8 @@ const QUIET_MS = 140;
  * operator has chosen the pace of heartbeats, or an election timeout that is too short for a slower pace.
  */
 export function quietMsOf({ electionTimeoutMs, heartbeatMs, isHeartbeatGiven }: NodeOptions): number {
-  const isDefault = isHeartbeatGiven !== true && heartbeatMs === KNOBS.heartbeatMs.default;
-  return isDefault && electionTimeoutMs >= KNOBS.electionTimeoutMs.default ? QUIET_MS : 0;
+  const isDefault = isHeartbeatGiven !== true && heartbeatMs === NUMERIC_SETTINGS.heartbeatMs.default;
+  return isDefault && electionTimeoutMs >= NUMERIC_SETTINGS.electionTimeoutMs.default ? QUIET_MS : 0;
 }
 
 /**
@@ -23,5 +23,5 @@ export function quietMsOf({ electionTimeoutMs, heartbeatMs, isHeartbeatGiven }: 
  * with its pings, unless the operator has changed the interval.
  */
 export function idleSpaceCheckMs({ spaceCheckMs }: NodeOptions): number {
-  return spaceCheckMs === KNOBS.spaceCheckMs.default ? 1_000 : spaceCheckMs;
+  return spaceCheckMs === NUMERIC_SETTINGS.spaceCheckMs.default ? 1_000 : spaceCheckMs;
 }

@@ -1,9 +1,9 @@
 import { nearestName, unknownFields } from "@raftkv/protocol/options";
-import { KNOBS } from "./knobs/knobs.js";
+import { NUMERIC_SETTINGS } from "./numeric/table.js";
 import { SETTINGS } from "./setting-table.js";
 import { ConfigurationError } from "./settings.js";
 
-export const SETTING_NAMES = ["config", ...Object.keys(SETTINGS), ...Object.keys(KNOBS)];
+export const SETTING_NAMES = ["config", ...Object.keys(SETTINGS), ...Object.keys(NUMERIC_SETTINGS)];
 
 /** Refuses an unknown field, because a misspelled setting may be one that protects the node. */
 export function refuseUnknown(owner: string, given: object, names: readonly string[]): void {

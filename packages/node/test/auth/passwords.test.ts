@@ -4,7 +4,7 @@ import { Hasher } from "../../dist/auth/passwords/hasher.js";
 import { Passwords } from "../../dist/auth/passwords/passwords.js";
 import { hashWith, newSecret, newSetting, workOf } from "../../dist/auth/passwords/scrypt.js";
 import { TokensInUse } from "../../dist/auth/tokens-in-use.js";
-import { AUTH_KNOBS } from "../../dist/settings/knobs/auth-knobs.js";
+import { AUTH_SETTINGS } from "../../dist/settings/numeric/auth.js";
 import { withSetClock } from "../support/set-clock.js";
 import { usersAfter } from "./two-users.js";
 
@@ -102,7 +102,9 @@ describe("a password", () => {
   });
 
   it("is hashed with one of OWASP's scrypt settings, at the default cost and the next two", () => {
-    const costs = [0, 1, 2].map((more) => newSetting(AUTH_KNOBS.passwordCost.default + more).split("$")[2]);
+    const costs = [0, 1, 2].map(
+      (more) => newSetting(AUTH_SETTINGS.passwordCost.default + more).split("$")[2],
+    );
     expect(costs).to.deep.equal(["ln=15,r=8,p=3", "ln=16,r=8,p=2", "ln=17,r=8,p=1"]);
   });
 });

@@ -18,7 +18,7 @@ const LINK_BYTES_PER_MS = 2_000;
 const OVERHEAD_MS = 2_500;
 
 const byDefault = (knob: string, value: number): Patch => ({
-  file: "packages/node/src/settings/knobs/knobs.ts",
+  file: "packages/node/src/settings/numeric/table.ts",
   original: `  ${knob}: {\n    default:`,
   replacement: `  ${knob}: {\n    default: ${value}, unscaled:`,
 });

@@ -8,7 +8,7 @@ import { NOT_ROOT, NO_LOGIN } from "../../dist/auth/refusals.js";
 import type { SaveWishes, TakePiece } from "../../dist/group/snapshot/save.js";
 import { httpRoutes } from "../../dist/http/http-routes.js";
 import { NodeCondition } from "../../dist/service/node-condition.js";
-import { KNOBS } from "../../dist/settings/knobs/knobs.js";
+import { NUMERIC_SETTINGS } from "../../dist/settings/numeric/table.js";
 import { SILENT } from "../support/silent-logger.js";
 import { FakeResponse } from "./fake-response.js";
 import { requestWith } from "../support/plain-parts.js";
@@ -427,7 +427,7 @@ describe("httpRoutes, for /v1/snapshot", () => {
   it("lifts the bandwidth limit only on request, and never a limit that the operator has set", async () => {
     const byDefault = {
       hasDefaultBandwidth: true,
-      snapshotBytesPerSecond: KNOBS.snapshotBytesPerSecond.default,
+      snapshotBytesPerSecond: NUMERIC_SETTINGS.snapshotBytesPerSecond.default,
     };
     const isLifted = async (query: string, options: object) => {
       const { ask, attempts, source } = setUp();

@@ -4,10 +4,18 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
-import { KNOBS, checkStart, exitCodeOf, freePorts, keyOf, parseNodeOptions, startNode } from "@raftkv/node";
-import type { KnobName, RawNodeOptions } from "@raftkv/node";
+import {
+  NUMERIC_SETTINGS,
+  checkStart,
+  exitCodeOf,
+  freePorts,
+  keyOf,
+  parseNodeOptions,
+  startNode,
+} from "@raftkv/node";
+import type { NumericName, RawNodeOptions } from "@raftkv/node";
 import { asNobody } from "../support/as-nobody.js";
-import { wordForDefault } from "../support/knobs.js";
+import { wordForDefault } from "../support/numeric-settings.js";
 
 /** The required settings. They take six lines, so a line that a test appends is line 7. */
 const HEAD = `name: n1
@@ -33,20 +41,21 @@ describe("the configuration file", () => {
   }
 
   it("accepts every knob under its own key", () => {
-    const names = Object.keys(KNOBS) as KnobName[];
+    const names = Object.keys(NUMERIC_SETTINGS) as NumericName[];
     const lines = names.map(
-      (name) => `${keyOf(name)}: ${wordForDefault(KNOBS[name]) ?? KNOBS[name].default}\n`,
+      (name) =>
+        `${keyOf(name)}: ${wordForDefault(NUMERIC_SETTINGS[name]) ?? NUMERIC_SETTINGS[name].default}\n`,
     );
     expect(parse(HEAD + lines.join(""))).to.deep.include({
       name: "n1",
       start: "init",
-      ...Object.fromEntries(names.map((name) => [name, KNOBS[name].default])),
+      ...Object.fromEntries(names.map((name) => [name, NUMERIC_SETTINGS[name].default])),
     });
     for (const name of names) {
-      // The error for a value beyond the knob's range proves that the key is read as this knob.
-      const line = `${keyOf(name)}: ${KNOBS[name].max + 1}\n`;
+      // The error for a value beyond the setting's range proves that the key is read as this setting.
+      const line = `${keyOf(name)}: ${NUMERIC_SETTINGS[name].max + 1}\n`;
       expect(() => parse(HEAD + line), name).to.throw(
-        `${path}:7: ${keyOf(name)} is "${KNOBS[name].max + 1}"`,
+        `${path}:7: ${keyOf(name)} is "${NUMERIC_SETTINGS[name].max + 1}"`,
       );
     }
   });

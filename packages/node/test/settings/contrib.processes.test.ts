@@ -9,7 +9,7 @@ import { parse } from "yaml";
 import { ERRORS } from "@raftkv/protocol";
 import { EXIT } from "../../dist/base/errors.js";
 import { createMetrics } from "../../dist/metrics/metrics.js";
-import { KNOBS } from "../../dist/settings/knobs/knobs.js";
+import { NUMERIC_SETTINGS } from "../../dist/settings/numeric/table.js";
 import { idleSource } from "../support/idle-metrics.js";
 
 const CONTRIB = new URL("../../../../contrib/", import.meta.url);
@@ -42,7 +42,7 @@ describe("contrib/docker", () => {
   );
 
   it("sets only known variables, which configure a cluster of three", () => {
-    const known = new Set(Object.keys({ ...SETTINGS, ...KNOBS }).map(environmentNameOf));
+    const known = new Set(Object.keys({ ...SETTINGS, ...NUMERIC_SETTINGS }).map(environmentNameOf));
     const nodes = Object.entries(services).map(([name, { environment, ports }]) => {
       const variables = { ...image, ...environment };
       expect(Object.keys(variables).filter((variable) => !known.has(variable))).to.deep.equal([]);

@@ -1,5 +1,5 @@
 import { planCluster } from "@raftkv/kit/cluster";
-import { KNOBS, startNode } from "@raftkv/node";
+import { NUMERIC_SETTINGS, startNode } from "@raftkv/node";
 import type { Protocol, StartOptions, Service, NodeOptions } from "@raftkv/node";
 import { expect } from "chai";
 
@@ -26,6 +26,6 @@ describe("startNode", () => {
       await nodes.close();
     }
     expect(seen).to.deep.equal([nodes.option("n1")]);
-    expect(seen[0]).to.include({ maxHealings: KNOBS.maxHealings.default, maxAppendRecords: 7 });
+    expect(seen[0]).to.include({ maxHealings: NUMERIC_SETTINGS.maxHealings.default, maxAppendRecords: 7 });
   });
 });

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import {
   ConfigurationError,
-  KNOBS,
+  NUMERIC_SETTINGS,
   environmentNameOf,
   formatHostPort,
   isLoopback,
@@ -9,9 +9,9 @@ import {
   parseHostPort,
   parseNodeOptions,
 } from "@raftkv/node";
-import type { KnobName, NodeOptions, RawNodeOptions } from "@raftkv/node";
+import type { NumericName, NodeOptions, RawNodeOptions } from "@raftkv/node";
 import { MEMBERS_MAX } from "@raftkv/protocol";
-import { wordForDefault } from "../support/knobs.js";
+import { wordForDefault } from "../support/numeric-settings.js";
 
 const RAW: RawNodeOptions = {
   name: "n1",
@@ -195,9 +195,9 @@ describe("parseNodeOptions", () => {
     expect(failureOf({ init: undefined }, { RAFTKV_JOIN: "yes" }).setting).to.equal("RAFTKV_JOIN");
   });
 
-  for (const name of Object.keys(KNOBS) as KnobName[]) {
+  for (const name of Object.keys(NUMERIC_SETTINGS) as NumericName[]) {
     it(`reads ${environmentNameOf(name)} as ${name}, and refuses values outside its range`, () => {
-      const knob = KNOBS[name];
+      const knob = NUMERIC_SETTINGS[name];
       const below = { [environmentNameOf(name)]: String(knob.min - 1) };
       const above = { [environmentNameOf(name)]: String(knob.max + 1) };
       expect(failureOf({}, below).setting).to.equal(environmentNameOf(name));

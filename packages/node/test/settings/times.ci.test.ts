@@ -1,6 +1,6 @@
 import { expect } from "chai";
-import { ConfigurationError, KNOBS, environmentNameOf, parseNodeOptions } from "@raftkv/node";
-import type { KnobName } from "@raftkv/node";
+import { ConfigurationError, NUMERIC_SETTINGS, environmentNameOf, parseNodeOptions } from "@raftkv/node";
+import type { NumericName } from "@raftkv/node";
 import { withDefaults } from "../../dist/settings/given-options.js";
 
 const BASE = { name: "n1", dataDir: "data", listenClient: "127.0.0.1:7401", listenPeer: "127.0.0.1:7501" };
@@ -8,7 +8,7 @@ const BASE = { name: "n1", dataDir: "data", listenClient: "127.0.0.1:7401", list
 describe("every setting that is a duration", () => {
   it("accepts a unit in a flag, in a variable and in an option of startNode", () => {
     const plain = parseNodeOptions(BASE, {});
-    for (const name of Object.keys(KNOBS) as KnobName[]) {
+    for (const name of Object.keys(NUMERIC_SETTINGS) as NumericName[]) {
       if (!/(?<!Per)(Ms|Seconds?)$/.test(name)) continue;
       const text = `${plain[name]}${name.endsWith("Ms") ? "ms" : "s"}`;
       const given = {

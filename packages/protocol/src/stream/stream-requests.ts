@@ -106,8 +106,8 @@ function wantRecords(value: unknown, limits: Limits): Buffer {
   return value;
 }
 
-function tooMany(amount: number, what: string, limit: number, knob: string): RequestFault {
-  const message = `the append has ${amount} ${what}, the cluster takes ${limit} (--max-${knob})`;
+function tooMany(amount: number, what: string, limit: number, numeric: string): RequestFault {
+  const message = `the append has ${amount} ${what}, the cluster takes ${limit} (--max-${numeric})`;
   return new RequestFault(message, { limit });
 }
 

@@ -20,7 +20,7 @@ const NO_CODE = new RegExp(
 /** Records the environment variables that a node reads, and the keys of its settings file. */
 export async function variableFacts(build: Build): Promise<Facts> {
   const facts = new Facts();
-  const { KNOBS, SETTINGS, keyOf, parseNodeOptions } = await build.load("@raftkv/node");
+  const { NUMERIC_SETTINGS, SETTINGS, keyOf, parseNodeOptions } = await build.load("@raftkv/node");
   const given: Record<string, string> = {
     RAFTKV_NAME: "n1",
     RAFTKV_DATA_DIR: "n1",
@@ -37,7 +37,7 @@ export async function variableFacts(build: Build): Promise<Facts> {
     },
   });
   parseNodeOptions({}, environment);
-  facts.add("a file of settings takes", Object.keys({ ...KNOBS, ...SETTINGS }).map(keyOf));
+  facts.add("a file of settings takes", Object.keys({ ...NUMERIC_SETTINGS, ...SETTINGS }).map(keyOf));
   return facts;
 }
 

@@ -14,7 +14,7 @@ import { corrupt, replace } from "./nemeses/corrupt.js";
 import { diskFull } from "./nemeses/disk-full.js";
 import { powerLoss } from "./nemeses/power-loss.js";
 import { wipe } from "./nemeses/wipe.js";
-import { DEFAULTS, nodeSettings } from "./testbed/knobs.js";
+import { DEFAULTS, nodeSettings } from "./testbed/node-settings.js";
 import { RunLimit, within } from "./limit.js";
 import type { Library } from "./load.js";
 import { Load } from "./load.js";

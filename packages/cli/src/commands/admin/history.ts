@@ -1,7 +1,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { formatSize } from "@raftkv/base";
 import type { HistoryStatus } from "@raftkv/node";
-import { KNOBS } from "@raftkv/node/configuration";
+import { NUMERIC_SETTINGS } from "@raftkv/node/configuration";
 import { formatLongDuration } from "@raftkv/node/duration";
 import type { Argv } from "yargs";
 import { httpRequest, probeReason } from "@raftkv/launcher";
@@ -79,7 +79,7 @@ function membersToAsk(rows: readonly NodeRow[]): NodeRow[] {
 function keepOf(text: string): string {
   if (text === "forever" || text === "unset") return text;
   const keepMs = longDurationOf(text);
-  const { max } = KNOBS.historyKeepMs;
+  const { max } = NUMERIC_SETTINGS.historyKeepMs;
   if (keepMs !== null && keepMs <= max) return formatLongDuration(keepMs);
   throw usageError(
     `LIMIT is "${text}", but must be forever, unset, or a time from 1ms to ${formatLongDuration(max)}, as in 30m, 1h, 7d`,

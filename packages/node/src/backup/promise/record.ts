@@ -5,7 +5,7 @@
 // The record is replicated as JSON. Every update preserves unknown fields, which a newer version may have added.
 import { backupNoteIn } from "@raftkv/fsm";
 import type { Checkpoint } from "@raftkv/store";
-import { KNOBS } from "../../settings/knobs/knobs.js";
+import { NUMERIC_SETTINGS } from "../../settings/numeric/table.js";
 import { indexOf } from "../format/names.js";
 
 const ANCESTORS_MAX = 16;
@@ -184,7 +184,8 @@ export function withRetention(
   { isKeepGiven, keepMs, name }: OwnSettings,
   members: readonly string[],
 ): BackupRecord {
-  const isShorter = keepMs < record.keepMs && (isKeepGiven || keepMs !== KNOBS.backupKeepMs.default);
+  const isShorter =
+    keepMs < record.keepMs && (isKeepGiven || keepMs !== NUMERIC_SETTINGS.backupKeepMs.default);
   const otherRequests = record.shorter.filter(
     (request) => request.name !== name && members.includes(request.name),
   );

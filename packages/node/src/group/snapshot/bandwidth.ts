@@ -1,4 +1,4 @@
-import { KNOBS } from "../../settings/knobs/knobs.js";
+import { NUMERIC_SETTINGS } from "../../settings/numeric/table.js";
 
 /** The number that stands for `--snapshot-bytes-per-second auto`. */
 const AUTO = 0;
@@ -15,7 +15,7 @@ export class Bandwidth {
   /** With `AUTO`, the default limit applies, except to a sender that knows of no active clients. */
   constructor(bytesPerSecond: number) {
     const isAuto = bytesPerSecond === AUTO;
-    this.#bytesPerMs = (isAuto ? KNOBS.snapshotBytesPerSecond.default : bytesPerSecond) / 1_000;
+    this.#bytesPerMs = (isAuto ? NUMERIC_SETTINGS.snapshotBytesPerSecond.default : bytesPerSecond) / 1_000;
     this.#isAuto = isAuto;
   }
 

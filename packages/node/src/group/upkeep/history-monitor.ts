@@ -3,7 +3,7 @@ import type { StateMachine } from "@raftkv/fsm";
 import type { Store } from "@raftkv/store";
 import { clearTimeout, performance, setTimeout } from "@raftkv/base/timers";
 import type { Logger } from "../../log-lines/logger.js";
-import { MIB } from "../../settings/knobs/knob.js";
+import { MIB } from "../../settings/numeric/numeric-setting.js";
 import { isStoreGone } from "./store-gone.js";
 
 const FIRST_MEASUREMENT_MS = 10_000;

@@ -1,13 +1,15 @@
 import { expect } from "chai";
 import { Bandwidth } from "../../../dist/group/snapshot/bandwidth.js";
-import { parseKnob } from "../../../dist/settings/knobs/knob.js";
-import { KNOBS } from "../../../dist/settings/knobs/knobs.js";
+import { parseNumeric } from "../../../dist/settings/numeric/numeric-setting.js";
+import { NUMERIC_SETTINGS } from "../../../dist/settings/numeric/table.js";
 
 const MIB = 1024 * 1024;
 
 /** Returns the wait after 32 MiB have been sent with this setting. */
 function waitMs(setting: string, sender?: { isQuiet: boolean }): number {
-  const bandwidth = new Bandwidth(parseKnob(KNOBS.snapshotBytesPerSecond, setting) ?? Number.NaN);
+  const bandwidth = new Bandwidth(
+    parseNumeric(NUMERIC_SETTINGS.snapshotBytesPerSecond, setting) ?? Number.NaN,
+  );
   bandwidth.take(32 * MIB, 0, sender);
   return Math.round(bandwidth.take(1, 0, sender));
 }
@@ -23,7 +25,7 @@ describe("--snapshot-bytes-per-second", () => {
 
   it("applies a number even without clients, and rejects 0", () => {
     expect(waitMs("32MiB", { isQuiet: true })).to.equal(1_000);
-    expect(parseKnob(KNOBS.snapshotBytesPerSecond, "0")).to.equal(null);
+    expect(parseNumeric(NUMERIC_SETTINGS.snapshotBytesPerSecond, "0")).to.equal(null);
   });
 });
 

@@ -229,7 +229,7 @@ describe("background work under a steady load (C29)", () => {
 
   const slowByDefault = [
     {
-      file: "packages/node/src/settings/knobs/knobs.ts",
+      file: "packages/node/src/settings/numeric/table.ts",
       original: "  snapshotBytesPerSecond: {\n    default:",
       replacement: "  snapshotBytesPerSecond: {\n    default: 65536, unscaled:",
     },

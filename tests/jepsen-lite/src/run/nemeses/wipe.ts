@@ -1,5 +1,5 @@
 import { setTimeout as pause } from "node:timers/promises";
-import { REPLACE_AFTER_MS } from "../testbed/knobs.js";
+import { REPLACE_AFTER_MS } from "../testbed/node-settings.js";
 import { corrupt, replace } from "./corrupt.js";
 import { member } from "./member.js";
 import { leaderOrAny, untilOver } from "./nemesis.js";

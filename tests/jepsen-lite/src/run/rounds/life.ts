@@ -7,7 +7,7 @@ import type { Random } from "@raftkv/kit";
 import { NodeFailure } from "@raftkv/kit/cluster";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
 import type { NodeStatus } from "@raftkv/node";
-import { NO_HEALING } from "../testbed/knobs.js";
+import { NO_HEALING } from "../testbed/node-settings.js";
 import { Testbed } from "../testbed/testbed.js";
 import { twoLeaders } from "../verdict/logs.js";
 import { replayLog } from "./replay/replay.js";

@@ -1,6 +1,6 @@
 import type { Operation } from "@raftkv/checker";
 import type { ReportFault } from "../../report/run-report.js";
-import { ELECTION_TIMEOUT_MS } from "../testbed/knobs.js";
+import { ELECTION_TIMEOUT_MS } from "../testbed/node-settings.js";
 import { TIMEOUT_MS } from "../load.js";
 import type { Span } from "../load.js";
 

@@ -92,7 +92,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
       "shorter.length === 0",
     ]),
     inRecord("B14", "a forgotten setting shortens the retention", [
-      "keepMs !== KNOBS.backupKeepMs.default",
+      "keepMs !== NUMERIC_SETTINGS.backupKeepMs.default",
       "true",
     ]),
     inInspect("B15", "a copy does not notice that its source lives", [

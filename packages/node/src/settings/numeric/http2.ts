@@ -1,8 +1,8 @@
-import { KIB, MIB } from "./knob.js";
-import type { Knob } from "./knob.js";
+import { KIB, MIB } from "./numeric-setting.js";
+import type { NumericSetting } from "./numeric-setting.js";
 
 /** These settings limit the memory and work that clients of gRPC and of the JSON gateway can cost a node. */
-export const HTTP2_KNOBS = {
+export const HTTP2_SETTINGS = {
   grpcConnectionCalls: {
     default: 16_384,
     min: 1,
@@ -45,4 +45,4 @@ export const HTTP2_KNOBS = {
     unit: "count",
     description: "pings, resets and other non-request frames per connection in 10 s",
   },
-} as const satisfies Readonly<Record<string, Knob>>;
+} as const satisfies Readonly<Record<string, NumericSetting>>;

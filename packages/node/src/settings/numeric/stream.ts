@@ -1,10 +1,10 @@
 // The entry point of the whole state machine would load LevelDB into every program that only reads settings.
 import { DEFAULT_STREAMS_MAX } from "@raftkv/fsm/settings";
 import { DEFAULT_LIMITS } from "@raftkv/protocol";
-import { KIB, MIB } from "./knob.js";
-import type { Knob } from "./knob.js";
+import { KIB, MIB } from "./numeric-setting.js";
+import type { NumericSetting } from "./numeric-setting.js";
 
-export const STREAM_KNOBS = {
+export const STREAM_SETTINGS = {
   maxStreams: {
     default: DEFAULT_STREAMS_MAX,
     min: 1,
@@ -33,4 +33,4 @@ export const STREAM_KNOBS = {
     unit: "count",
     description: "headers per record",
   },
-} as const satisfies Readonly<Record<string, Knob>>;
+} as const satisfies Readonly<Record<string, NumericSetting>>;

@@ -1,8 +1,8 @@
-import { GIB, HOUR_MS, KIB, MIB } from "./knob.js";
-import type { Knob } from "./knob.js";
+import { GIB, HOUR_MS, KIB, MIB } from "./numeric-setting.js";
+import type { NumericSetting } from "./numeric-setting.js";
 
 /** These settings are the limits of etcd's API. Where etcd has the same limit, the default is etcd's. */
-export const ETCD_KNOBS = {
+export const ETCD_SETTINGS = {
   etcdRequestBytes: {
     default: 1_536 * KIB,
     min: 1 * KIB,
@@ -38,4 +38,4 @@ export const ETCD_KNOBS = {
     unit: "ms",
     description: "idle time before a progress_notify watch gets a notification",
   },
-} as const satisfies Readonly<Record<string, Knob>>;
+} as const satisfies Readonly<Record<string, NumericSetting>>;

@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import { expect } from "chai";
-import { KNOBS, SETTINGS, environmentNameOf, flagOf, keyOf } from "@raftkv/node";
-import type { Knob, Setting } from "@raftkv/node";
-import { wordForDefault } from "../support/knobs.js";
+import { NUMERIC_SETTINGS, SETTINGS, environmentNameOf, flagOf, keyOf } from "@raftkv/node";
+import type { NumericSetting, Setting } from "@raftkv/node";
+import { wordForDefault } from "../support/numeric-settings.js";
 
 const UNITS = [
   { bytes: 2 ** 30, name: "GiB" },
@@ -10,7 +10,7 @@ const UNITS = [
   { bytes: 2 ** 10, name: "KiB" },
 ] as const;
 
-function shown(knob: Knob, value: number): string {
+function shown(knob: NumericSetting, value: number): string {
   const unit =
     knob.unit === "bytes" && value > 0 ? UNITS.find(({ bytes }) => value % bytes === 0) : undefined;
   return unit === undefined ? String(value) : `${value / unit.bytes}${unit.name}`;
@@ -19,9 +19,9 @@ function shown(knob: Knob, value: number): string {
 describe("docs/reference/settings.md", () => {
   const text = readFileSync(new URL("../../../../docs/reference/settings.md", import.meta.url), "utf8");
   const rows = text.split("\n").filter((line) => line.startsWith("| `--"));
-  const names = [...Object.keys(SETTINGS), ...Object.keys(KNOBS)];
+  const names = [...Object.keys(SETTINGS), ...Object.keys(NUMERIC_SETTINGS)];
 
-  for (const [name, knob] of Object.entries(KNOBS) as [string, Knob][]) {
+  for (const [name, knob] of Object.entries(NUMERIC_SETTINGS) as [string, NumericSetting][]) {
     it(`gives the default and the range of ${flagOf(name)} (C7)`, () => {
       // Giving this setting its default value makes that a hard limit, so the page must not offer it as the default.
       const isUnset = name === "snapshotBytesPerSecond";

@@ -1,7 +1,7 @@
-import { HOUR_MS } from "./knob.js";
-import type { Knob } from "./knob.js";
+import { HOUR_MS } from "./numeric-setting.js";
+import type { NumericSetting } from "./numeric-setting.js";
 
-export const BACKUP_KNOBS = {
+export const BACKUP_SETTINGS = {
   backupEveryMs: {
     default: 5_000,
     min: 50,
@@ -24,4 +24,4 @@ export const BACKUP_KNOBS = {
     zero: "never",
     description: "with --backup-to: how often a follower reads the backup back; 0 or never turns that off",
   },
-} as const satisfies Readonly<Record<string, Knob>>;
+} as const satisfies Readonly<Record<string, NumericSetting>>;

@@ -1,14 +1,14 @@
-import { AUTH_KNOBS } from "./auth-knobs.js";
-import { BACKUP_KNOBS } from "./backup-knobs.js";
-import { CLIENT_KNOBS } from "./client-knobs.js";
-import { ETCD_KNOBS } from "./etcd-knobs.js";
-import { HTTP2_KNOBS } from "./http2-knobs.js";
-import { GIB, HOUR_MS, KIB, MIB } from "./knob.js";
-import type { Knob } from "./knob.js";
-import { STREAM_KNOBS } from "./stream-knobs.js";
+import { AUTH_SETTINGS } from "./auth.js";
+import { BACKUP_SETTINGS } from "./backup.js";
+import { CLIENT_SETTINGS } from "./client.js";
+import { ETCD_SETTINGS } from "./etcd.js";
+import { HTTP2_SETTINGS } from "./http2.js";
+import { GIB, HOUR_MS, KIB, MIB } from "./numeric-setting.js";
+import type { NumericSetting } from "./numeric-setting.js";
+import { STREAM_SETTINGS } from "./stream.js";
 
 /** All numeric settings, keyed by their names in `NodeOptions`. */
-export const KNOBS = {
+export const NUMERIC_SETTINGS = {
   tickMs: {
     default: 10,
     min: 1,
@@ -239,16 +239,16 @@ export const KNOBS = {
     unit: "ms",
     description: "with --auto: how long a member must be silent before an empty node may take its place",
   },
-  ...BACKUP_KNOBS,
-  ...CLIENT_KNOBS,
-  ...STREAM_KNOBS,
-  ...AUTH_KNOBS,
-  ...ETCD_KNOBS,
-  ...HTTP2_KNOBS,
-} as const satisfies Readonly<Record<string, Knob>>;
+  ...BACKUP_SETTINGS,
+  ...CLIENT_SETTINGS,
+  ...STREAM_SETTINGS,
+  ...AUTH_SETTINGS,
+  ...ETCD_SETTINGS,
+  ...HTTP2_SETTINGS,
+} as const satisfies Readonly<Record<string, NumericSetting>>;
 
-export type KnobName = keyof typeof KNOBS;
-export type KnobValues = { readonly [name in KnobName]: number };
+export type NumericName = keyof typeof NUMERIC_SETTINGS;
+export type NumericValues = { readonly [name in NumericName]: number };
 
-/** With `--auto` these replace the knobs' defaults, because nobody may be there to notice a disk that fills up. */
-export const AUTO_DEFAULTS: Partial<KnobValues> = { historyKeepMs: HOUR_MS };
+/** With `--auto` these replace the settings' defaults, because nobody may be there to notice a disk that fills up. */
+export const AUTO_DEFAULTS: Partial<NumericValues> = { historyKeepMs: HOUR_MS };

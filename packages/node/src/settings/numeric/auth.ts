@@ -1,7 +1,7 @@
-import { HOUR_MS } from "./knob.js";
-import type { Knob } from "./knob.js";
+import { HOUR_MS } from "./numeric-setting.js";
+import type { NumericSetting } from "./numeric-setting.js";
 
-export const AUTH_KNOBS = {
+export const AUTH_SETTINGS = {
   passwordCost: {
     default: 15,
     min: 1,
@@ -31,4 +31,4 @@ export const AUTH_KNOBS = {
     unit: "count",
     description: "users, roles, role grants and permissions in total",
   },
-} as const satisfies Readonly<Record<string, Knob>>;
+} as const satisfies Readonly<Record<string, NumericSetting>>;

@@ -1,8 +1,8 @@
-import { GIB, HOUR_MS, KIB, MIB } from "./knob.js";
-import type { Knob } from "./knob.js";
+import { GIB, HOUR_MS, KIB, MIB } from "./numeric-setting.js";
+import type { NumericSetting } from "./numeric-setting.js";
 
 /** These settings limit how much of a node's memory, time and connections its clients may use. */
-export const CLIENT_KNOBS = {
+export const CLIENT_SETTINGS = {
   maxFrameBytes: {
     default: 4 * MIB,
     min: 64 * KIB,
@@ -264,4 +264,4 @@ export const CLIENT_KNOBS = {
     unit: "ms",
     description: "the timeout for requests that do not specify one",
   },
-} as const satisfies Readonly<Record<string, Knob>>;
+} as const satisfies Readonly<Record<string, NumericSetting>>;
