@@ -8,7 +8,7 @@ import { CliError, EXIT, usageError } from "@raftkv/base/command";
 import { withNodeErrors } from "../base/node-errors.js";
 import { asCliError } from "../input/backup-source.js";
 import { directoryArgument } from "../input/directory-argument.js";
-import { shownMoment } from "../input/moment.js";
+import { shownTimestamp } from "../input/timestamp.js";
 import { wholeNumber } from "../input/numbers.js";
 import { flagOption, textOption } from "../input/shared-options.js";
 import { say } from "../output/output.js";
@@ -57,7 +57,7 @@ function tell({ context, node }: Job, survey: NodePackage.Survey): void {
     `${record.name} is a member of the cluster whose id begins with ${record.clusterId?.slice(0, 8)}`,
     ...findings.map((line) => `  ${line}`),
   ];
-  const time = lastWrite.timeMs === null ? "an unknown time" : shownMoment(new Date(lastWrite.timeMs));
+  const time = lastWrite.timeMs === null ? "an unknown time" : shownTimestamp(new Date(lastWrite.timeMs));
   const noLog = survey.endsWithStore ? `the store of ${record.name}` : "the backup";
   if (obstacle === null)
     lines.push(

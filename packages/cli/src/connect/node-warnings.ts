@@ -2,7 +2,7 @@
 // `visible` escapes control characters, because the texts come from the nodes.
 import { backupOf, findingLine, findingsOf } from "@raftkv/node/internal/light";
 import { shellWord, visible } from "@raftkv/node/visible-text";
-import { shownMoment } from "../input/moment.js";
+import { shownTimestamp } from "../input/timestamp.js";
 import type { NodeRow } from "./node-table.js";
 
 /** Returns a line for each thing that the nodes' statuses say is wrong. */
@@ -35,10 +35,10 @@ export function backupLines(rows: readonly NodeRow[]): string[] {
     revision === null ? "nothing is known to be restorable yet" : `restorable up to revision ${revision}`;
   // `promise` is the cluster's record of the backup that it expects, and its `findings` are deviations from that. Any
   // finding puts the earliest moment in doubt, and a verification says nothing about a location that has changed.
-  const backTo = promise?.fromMs ? `, back to ${shownMoment(new Date(promise.fromMs))}` : "";
+  const backTo = promise?.fromMs ? `, back to ${shownTimestamp(new Date(promise.fromMs))}` : "";
   const verified =
     promise?.verifiedMs && !promise.findings.some(({ kind }) => kind === "location")
-      ? `verified ${shownMoment(new Date(promise.verifiedMs))}`
+      ? `verified ${shownTimestamp(new Date(promise.verifiedMs))}`
       : "never verified";
   // A follower knows only what it saw at its last listing, which may be minutes old.
   const doubt = rows.some(({ status }) => status?.role === "leader" && status.backup)

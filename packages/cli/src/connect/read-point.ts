@@ -3,7 +3,7 @@ import type { Client } from "@raftkv/client";
 import type { Argv } from "yargs";
 import type { Output } from "@raftkv/base/command";
 import { usageError } from "@raftkv/base/command";
-import { parseLastMoment, shownMoment } from "../input/moment.js";
+import { parseLastTimestamp, shownTimestamp } from "../input/timestamp.js";
 import { wholeNumber } from "../input/numbers.js";
 import { textOption } from "../input/shared-options.js";
 
@@ -25,13 +25,13 @@ export function readPointOptions<T>(parser: Argv<T>, verb = "read at", otherwise
 export function readPointOf({ at, revision }: ReadPointArguments): ReadPoint {
   if (at === undefined) return revision === undefined ? 0 : wholeNumber("--revision", revision, 1);
   if (revision !== undefined) throw usageError("--at and --revision cannot be used together");
-  return parseLastMoment("--at", at);
+  return parseLastTimestamp("--at", at);
 }
 
 /** Returns the revision to read. For a time, it prints the parsed time and its revision on standard error. */
 export async function revisionOf(output: Output, client: Client, point: ReadPoint): Promise<number> {
   if (typeof point === "number") return point;
-  output.err.write(`at ${shownMoment(point)}`);
+  output.err.write(`at ${shownTimestamp(point)}`);
   try {
     const revision = await client.revisionAt(point);
     output.err.write(`, revision ${revision}`);

@@ -16,7 +16,7 @@ import { withNodeErrors } from "../base/node-errors.js";
 import { bytesProgress } from "../output/progress-lines.js";
 import { KEY_VARIABLE, findKeyFile } from "./backup-key.js";
 import type { KeyFileArguments } from "./backup-key.js";
-import { exactMoment, shownMoment } from "./moment.js";
+import { exactTimestamp, shownTimestamp } from "./timestamp.js";
 import { textOption } from "./shared-options.js";
 import { withSnapshotFile } from "./snapshot-file.js";
 
@@ -215,11 +215,11 @@ function refuseOrWarnOfCopy(
 
 /** Says which moment of the backup was taken, since it may be earlier than the one that was asked for. */
 export function reachedText({ clusterId, isTimeExact, revision, timeMs }: Fetched, point: Point): string {
-  const reached = `revision ${revision} of cluster ${clusterId}, as of ${exactMoment(new Date(timeMs))}`;
+  const reached = `revision ${revision} of cluster ${clusterId}, as of ${exactTimestamp(new Date(timeMs))}`;
   if (!isTimeExact)
     return `${reached}, a time that other changes may share: name the revision to get this state again`;
   const isShort = point instanceof Date && timeMs < point.getTime();
-  return isShort ? `${reached}, where the backup ends; ${shownMoment(point)} was asked for` : reached;
+  return isShort ? `${reached}, where the backup ends; ${shownTimestamp(point)} was asked for` : reached;
 }
 
 export interface FromBackup extends Fetched {

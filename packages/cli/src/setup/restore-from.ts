@@ -4,7 +4,7 @@ import type { Context } from "@raftkv/base/command";
 import { usageError } from "@raftkv/base/command";
 import { requireLatest, withBackup } from "../input/backup-source.js";
 import type { BackupArguments, OpenBackup } from "../input/backup-source.js";
-import { shownMoment } from "../input/moment.js";
+import { shownTimestamp } from "../input/timestamp.js";
 
 /** A working backup lags by less than this. If the backup cannot be read, a copy takes the moment this long ago. */
 const LAG_MS_MAX = 120_000;
@@ -33,7 +33,9 @@ export async function restoreArguments(
     const { backup, clusters, isGuess, work } = opened;
     if (isGuess && clusters.length > 1) {
       // New machines cannot tell their cluster from a copy of it (B15).
-      const all = clusters.map(({ clusterId, toMs }) => `${clusterId} until ${shownMoment(new Date(toMs))}`);
+      const all = clusters.map(
+        ({ clusterId, toMs }) => `${clusterId} until ${shownTimestamp(new Date(toMs))}`,
+      );
       const text = `${url} holds the clusters ${all.join(", and ")}`;
       if (!isCopy) throw usageError(`${text}. Choose one with --cluster`, "BACKUP_AMBIGUOUS");
       work.onWarning(`${text}. The last is copied, unless you give --cluster`);

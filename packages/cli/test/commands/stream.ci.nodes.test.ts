@@ -5,7 +5,7 @@ import { expect } from "chai";
 import { PATIENCE_MS, until } from "@raftkv/kit";
 import { PATIENTLY } from "../support/captured.js";
 import { runCommandLine } from "../../dist/command-line.js";
-import { parseMoment } from "../../dist/input/moment.js";
+import { parseTimestamp } from "../../dist/input/timestamp.js";
 import { recordLines } from "../../dist/input/lines.js";
 import { commandsOnOneNode } from "../support/one-node-commands.js";
 
@@ -46,7 +46,7 @@ describe("recordLines", () => {
   });
 });
 
-describe("parseMoment", () => {
+describe("parseTimestamp", () => {
   const noon = Date.UTC(2026, 0, 31, 12);
 
   it("accepts a duration ago, a date or a Unix time", () => {
@@ -59,13 +59,13 @@ describe("parseMoment", () => {
       "2026-01-31t07:00-05",
     ];
     for (const text of [...forms, `@${noon / 1000}`, String(noon)])
-      expect(parseMoment("--since", text, noon + 86_400_000), text).to.equal(noon);
-    expect(parseMoment("--since", "2026-01-31", 0)).to.equal(new Date(2026, 0, 31).getTime());
+      expect(parseTimestamp("--since", text, noon + 86_400_000), text).to.equal(noon);
+    expect(parseTimestamp("--since", "2026-01-31", 0)).to.equal(new Date(2026, 0, 31).getTime());
   });
 
   it("refuses invalid and ambiguous dates", () => {
     for (const text of ["2026-02-30", "2026-01-31T25:00", "01/02/2026", "20260131", "10", ""])
-      expect(() => parseMoment("--since", text, noon), text).to.throw("but must be a time ago");
+      expect(() => parseTimestamp("--since", text, noon), text).to.throw("but must be a time ago");
   });
 });
 

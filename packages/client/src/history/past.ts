@@ -138,7 +138,7 @@ class UndoConflictError extends RaftKvError {
 
 export async function revisionAt(context: PastContext, time: Date, options: RequestOptions): Promise<number> {
   REQUEST_OPTIONS.check("revisionAt", options);
-  const moment = await momentOf(context, "the time", time, options);
+  const moment = await timestampOf(context, "the time", time, options);
   if (moment.isTooEarly) throw tooEarly(moment);
   return moment.revision;
 }
@@ -155,7 +155,8 @@ export async function history(
     throw invalid(`limit is ${limit}: 1 to ${HISTORY_REVISIONS_MAX - 1} are allowed`);
   const toRevision = toCount("toRevision", options.toRevision, 0);
   const isDeleted = toSwitch("deleted", options.deleted);
-  const since = options.since === undefined ? null : await momentOf(context, "since", options.since, options);
+  const since =
+    options.since === undefined ? null : await timestampOf(context, "since", options.since, options);
   const fromRevision = (since?.revision ?? 0) + 1;
   const filter = { by: authorOf(options), isFolded: toSwitch("fold", options.fold) };
   const read = (query: HistoryQuery) => context.submit(historyCall(query), options) as Promise<HistoryPage>;
@@ -279,9 +280,9 @@ async function periodOf(
   if (since !== undefined && until !== undefined && toTimeMs("until", until) < toTimeMs("since", since))
     throw invalid('"until" is before "since"');
   const sinceMoment =
-    since === undefined ? null : await momentOf(context, "since", since, options, earlierMs);
+    since === undefined ? null : await timestampOf(context, "since", since, options, earlierMs);
   if (sinceMoment !== null && lacksChanges(sinceMoment)) throw tooEarly(sinceMoment, earlierMs);
-  const untilMoment = until === undefined ? null : await momentOf(context, "until", until, options);
+  const untilMoment = until === undefined ? null : await timestampOf(context, "until", until, options);
   if (untilMoment !== null && lacksChanges(untilMoment)) throw tooEarly(untilMoment);
   return {
     fromRevision: sinceMoment === null ? 0 : sinceMoment.revision + 1,
@@ -333,7 +334,7 @@ async function takeBack(
 }
 
 /** Asks the cluster for the last revision up to a time. `name` is the option's name for error messages. */
-function momentOf(
+function timestampOf(
   { submit }: PastContext,
   name: string,
   time: Date,

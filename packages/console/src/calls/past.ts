@@ -6,7 +6,13 @@
 import type { SkipReason } from "@raftkv/client/internal";
 import { lacksChanges, readHistory, runUndo, tooEarly } from "@raftkv/client/internal";
 import { QUEUES_PREFIX } from "@raftkv/client/queue-layout";
-import { AHEAD_MS_MAX, agoMsOf, lastMsOf, meansYesterday, momentOf } from "@raftkv/node/internal/moment";
+import {
+  AHEAD_MS_MAX,
+  agoMsOf,
+  lastMsOf,
+  meansYesterday,
+  timestampOf,
+} from "@raftkv/node/internal/timestamp";
 import { prefixRange, singleKey } from "@raftkv/base";
 import type { HistoryPage, HistoryQuery, RevisionSummary, UndoQuery } from "@raftkv/protocol";
 import { byteString, defineCall } from "../call.js";
@@ -146,7 +152,9 @@ const period = defineCall({
     if (untilMs !== null && untilMs < sinceMs)
       throw new Refusal("INVALID_ARGUMENT", "the period ends before it begins");
     const momentAt = async (timeMs: number) => {
-      const moment = await user.read("login", ({ machine, viewer }) => machine.past.momentOf(timeMs, viewer));
+      const moment = await user.read("login", ({ machine, viewer }) =>
+        machine.past.timestampOf(timeMs, viewer),
+      );
       if ("code" in moment) throw new Refusal(moment.code, moment.message);
       return moment;
     };
@@ -161,9 +169,9 @@ const period = defineCall({
   },
 });
 
-/** `momentOf` returns NaN for a text that is no time, and NaN fails the comparison. */
+/** `timestampOf` returns NaN for a text that is no time, and NaN fails the comparison. */
 function parsePastTime(text: string, zone: string): number {
-  const timeMs = text.length > TIME_CHARACTERS_MAX ? Number.NaN : momentOf(text, Date.now(), zone);
+  const timeMs = text.length > TIME_CHARACTERS_MAX ? Number.NaN : timestampOf(text, Date.now(), zone);
   if (timeMs <= Date.now() + AHEAD_MS_MAX && !meansYesterday(text, Date.now(), zone)) return timeMs;
   const message = `"${text}" is not a past time, such as 10m, 09:41 or 2026-01-31 09:41`;
   throw new Refusal("INVALID_ARGUMENT", message);

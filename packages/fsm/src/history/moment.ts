@@ -13,7 +13,7 @@ export interface AmbiguousTime {
 }
 
 /** Returns the moment on which all readings of the time agree (F20). */
-export async function momentOf(
+export async function timestampOf(
   past: Past,
   origins: Origins,
   timeMs: number,

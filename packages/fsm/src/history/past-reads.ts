@@ -25,7 +25,7 @@ import { isOfLock, isOfQueue } from "./bookkeeping.js";
 import { Bookmarks } from "./bookmarks.js";
 import { latestIn, tallyRevisions } from "./history.js";
 import type { KeyListing } from "./history.js";
-import { momentOf } from "./moment.js";
+import { timestampOf } from "./moment.js";
 import type { AmbiguousTime } from "./moment.js";
 import { Walk, lastDeletion, lastRun, runFrom } from "./selection.js";
 import type { Run, Search } from "./selection.js";
@@ -117,8 +117,8 @@ export class PastReads {
     return this.#state.origins.isWaiting(revision);
   }
 
-  momentOf(timeMs: number, viewer: Viewer): Promise<Moment | AmbiguousTime> {
-    return this.#store.readPast((past) => momentOf(past, this.#state.origins, timeMs, viewer));
+  timestampOf(timeMs: number, viewer: Viewer): Promise<Moment | AmbiguousTime> {
+    return this.#store.readPast((past) => timestampOf(past, this.#state.origins, timeMs, viewer));
   }
 
   /**

@@ -80,32 +80,32 @@ describe("PastReads", () => {
     expect(await meaningOf("unknown")).to.include({ timeMs: null, author: null });
   });
 
-  describe("momentOf", () => {
+  describe("timestampOf", () => {
     async function setUp() {
       const log = await openLog();
       const at100 = await write(log, put("a", "1"), { stampMs: 100 });
       const at200 = await write(log, put("a", "2"), { stampMs: 200 });
       const at300 = await write(log, put("a", "3"), { stampMs: 300 });
-      const momentOf = (timeMs: number) => log.machine.past.momentOf(timeMs, VIEWER);
-      return { log, momentOf, at100, at200, at300 };
+      const timestampOf = (timeMs: number) => log.machine.past.timestampOf(timeMs, VIEWER);
+      return { log, timestampOf, at100, at200, at300 };
     }
 
     it("finds the last revision up to a time, and the time of the next change", async () => {
-      const { momentOf, at100, at200, at300 } = await setUp();
-      expect(await momentOf(100)).to.deep.equal({ revision: at100, isTooEarly: false, nextMs: 200 });
-      expect(await momentOf(299)).to.deep.equal({ revision: at200, isTooEarly: false, nextMs: 300 });
-      expect(await momentOf(300)).to.deep.equal({ revision: at300, isTooEarly: false, nextMs: null });
+      const { timestampOf, at100, at200, at300 } = await setUp();
+      expect(await timestampOf(100)).to.deep.equal({ revision: at100, isTooEarly: false, nextMs: 200 });
+      expect(await timestampOf(299)).to.deep.equal({ revision: at200, isTooEarly: false, nextMs: 300 });
+      expect(await timestampOf(300)).to.deep.equal({ revision: at300, isTooEarly: false, nextMs: null });
     });
 
     it("answers a time that is too early with the revision before the first dated change", async () => {
-      const { momentOf, at100 } = await setUp();
-      expect(await momentOf(99)).to.deep.equal({ revision: at100 - 1, isTooEarly: true, nextMs: 100 });
+      const { timestampOf, at100 } = await setUp();
+      expect(await timestampOf(99)).to.deep.equal({ revision: at100 - 1, isTooEarly: true, nextMs: 100 });
     });
 
     it("passes over revisions that changed no key", async () => {
-      const { log, momentOf, at300 } = await setUp();
+      const { log, timestampOf, at300 } = await setUp();
       await log.apply({ kind: "revisionRaise", revision: at300 + 100, compact: false });
-      expect(await momentOf(400)).to.deep.equal({ revision: at300, isTooEarly: false, nextMs: null });
+      expect(await timestampOf(400)).to.deep.equal({ revision: at300, isTooEarly: false, nextMs: null });
     });
   });
 

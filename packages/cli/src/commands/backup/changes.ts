@@ -41,7 +41,7 @@ export async function changes(context: Context, argv: ChangesArguments): Promise
     // This call refuses to fall back silently to an older cluster.
     requireLatest(opened);
     const fromMs = Math.max(query.sinceMs, backup.periods[0]?.from.timeMs ?? 0);
-    context.err.write(`cluster ${backup.clusterId}, since ${shownMoment(new Date(fromMs))}\n`);
+    context.err.write(`cluster ${backup.clusterId}, since ${shownTimestamp(new Date(fromMs))}\n`);
     // Only one cluster is replayed, so the user is told of those that cover an earlier part of the requested time.
     const earlierClusters = clusters.filter(
       (other) => other !== backup && other.toMs > query.sinceMs && other.fromMs < fromMs,
@@ -73,6 +73,6 @@ function jsonLine(summary: Summary, time: Date | null): string {
 
 function textLine(summary: Summary, time: Date | null, { keyEncoding }: ChangesArguments): string {
   const { author, isTimeApproximate, revision } = summary;
-  const when = time === null ? "-" : `${isTimeApproximate ? "about " : ""}${shownMoment(time)}`;
+  const when = time === null ? "-" : `${isTimeApproximate ? "about " : ""}${shownTimestamp(time)}`;
   return visible([revision, when, authorText(author) ?? "-", changeText(summary, keyEncoding)].join("  "));
 }

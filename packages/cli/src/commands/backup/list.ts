@@ -4,7 +4,7 @@ import { formatSize } from "@raftkv/base";
 import type { Context, ExitCode } from "@raftkv/base/command";
 import { CliError, EXIT, counted } from "@raftkv/base/command";
 import { withCatalog } from "../../input/backup-source.js";
-import { shownMoment } from "../../input/moment.js";
+import { shownTimestamp } from "../../input/timestamp.js";
 import { sayJson, sayTable } from "../../output/output.js";
 
 /** One moment of a backup. */
@@ -42,8 +42,8 @@ export function list(
       const rows = found.flatMap(({ bytes, clusterId, periods }) =>
         periods.map(({ from, to }, at) => [
           clusterId,
-          shownMoment(from.time),
-          shownMoment(to.time),
+          shownTimestamp(from.time),
+          shownTimestamp(to.time),
           `${from.revision} to ${to.revision}`,
           at === 0 ? formatSize(bytes) : null,
         ]),

@@ -6,7 +6,7 @@ import { EXIT, counted } from "@raftkv/base/command";
 import { withBackup, withCatalog } from "../../input/backup-source.js";
 import type { BackupArguments } from "../../input/backup-source.js";
 import { parseLongDuration } from "../../input/duration.js";
-import { shownMoment } from "../../input/moment.js";
+import { shownTimestamp } from "../../input/timestamp.js";
 import { say, sayJson } from "../../output/output.js";
 import { markJson } from "./list.js";
 
@@ -94,7 +94,7 @@ async function verifyOne(
     context,
     last === null
       ? "nothing that was read can be restored"
-      : `the last moment that can be restored is ${shownMoment(new Date(last.timeMs))}, revision ${last.revision}`,
+      : `the last moment that can be restored is ${shownTimestamp(new Date(last.timeMs))}, revision ${last.revision}`,
   );
   return exitCode;
 }

@@ -104,7 +104,7 @@ async function history(context: Context, argv: HistoryArguments): Promise<ExitCo
   const onlyKey = isSingleKey ? argumentBytes("KEY", argv.key, argv.keyEncoding) : null;
   const point = readPointOf(argv);
   const filter = filterOf(argv);
-  if (filter.since !== undefined) printNote(context, `since ${shownMoment(filter.since)}`);
+  if (filter.since !== undefined) printNote(context, `since ${shownTimestamp(filter.since)}`);
 
   const { changes, page } = await withClient(context, argv, async (client) => {
     const toRevision = await revisionOf(context, client, point);
@@ -143,7 +143,7 @@ function filterOf(argv: HistoryArguments): { since?: Date; by?: string; limit: n
   if (limit > LIMIT_MAX)
     throw usageError(`--limit is at most ${LIMIT_MAX}; --revision continues with older changes`);
   return {
-    ...(argv.since !== undefined && { since: parsePastMoment("--since", argv.since) }),
+    ...(argv.since !== undefined && { since: parsePastTimestamp("--since", argv.since) }),
     ...(argv.by !== undefined && { by: textArgument("--by", argv.by) }),
     limit,
     deleted: argv.deleted,
@@ -183,7 +183,7 @@ async function sayPage(
 ): Promise<void> {
   const rows = entries.map(({ author, isTimeApproximate, revision, time }, at) => [
     revision,
-    time === null ? null : `${isTimeApproximate ? "about " : ""}${shownMoment(time)}`,
+    time === null ? null : `${isTimeApproximate ? "about " : ""}${shownTimestamp(time)}`,
     authorText(author),
     changes[at],
   ]);

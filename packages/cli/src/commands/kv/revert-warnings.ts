@@ -1,6 +1,6 @@
 import type { Client } from "@raftkv/client";
 import type { keyRangeOf } from "../../input/key-arguments.js";
-import { shownMoment } from "../../input/moment.js";
+import { shownTimestamp } from "../../input/timestamp.js";
 import { authorText } from "./history.js";
 import type { Span } from "./revert-note.js";
 
@@ -39,7 +39,7 @@ export async function* writesAround(
     const [write] = await newestClientWrites({ limit: 1, toRevision: revisionBefore });
     if (write?.time)
       yield (
-        `${authorText(write.author)} also wrote just before the period, at ${shownMoment(write.time)}: ` +
+        `${authorText(write.author)} also wrote just before the period, at ${shownTimestamp(write.time)}: ` +
           "if that was bad too, revert with an earlier --since"
       );
   }

@@ -8,7 +8,7 @@ import { ownAuthor } from "../../connect/cluster-request.js";
 import { findEndpoints } from "../../connect/endpoints.js";
 import type { Encoding } from "../../input/byte-text.js";
 import { keyRangeOf, keysOf } from "../../input/key-arguments.js";
-import { isTimeAgo } from "../../input/moment.js";
+import { isTimeAgo } from "../../input/timestamp.js";
 import { wholeNumber } from "../../input/numbers.js";
 import { flagOption, textOption } from "../../input/shared-options.js";
 import { printNote, sayTable } from "../../output/output.js";

@@ -133,11 +133,11 @@ async function undo(
 export function selectionOf(argv: UndeleteArguments): { since?: Date; until?: Date; by?: string } {
   const selection: { since?: Date; until?: Date; by?: string } = {};
   if (argv.since !== undefined) {
-    selection.since = parsePastMoment("--since", argv.since);
+    selection.since = parsePastTimestamp("--since", argv.since);
     refuseYesterday("--since", argv.since);
   }
   if (argv.until !== undefined) {
-    selection.until = parseLastMoment("--until", argv.until);
+    selection.until = parseLastTimestamp("--until", argv.until);
     refuseYesterday("--until", argv.until);
   }
   if (argv.by !== undefined) selection.by = textArgument("--by", argv.by);
@@ -153,8 +153,8 @@ function refuseYesterday(flag: string, text: string): void {
 }
 
 export function sayTimes({ err }: Context, { since, until }: ReturnType<typeof selectionOf>): void {
-  if (since !== undefined) err.write(`since ${shownMoment(since)}\n`);
-  if (until !== undefined) err.write(`until ${shownMoment(until)}\n`);
+  if (since !== undefined) err.write(`since ${shownTimestamp(since)}\n`);
+  if (until !== undefined) err.write(`until ${shownTimestamp(until)}\n`);
 }
 
 async function undelete(context: Context, argv: UndeleteArguments): Promise<ExitCode> {

@@ -63,11 +63,11 @@ export async function show(context: Context, argv: QueueArguments & Texts<"limit
   }
   await sayCounts(context, [counts]);
   const deadRows = deadJobs.map(({ attempts, data, diedAtMs, error, id }) => {
-    return [cellOf(id), attempts, momentOf(diedAtMs), jsonCell(data), cellOf(error)];
+    return [cellOf(id), attempts, timestampOf(diedAtMs), jsonCell(data), cellOf(error)];
   });
   const activeRows = activeJobs.map((job) => [
     job.id,
-    momentOf(job.sinceMs),
+    timestampOf(job.sinceMs),
     jsonCell(job.data),
     noteOf(job),
   ]);
@@ -95,14 +95,14 @@ export async function status(context: Context, argv: QueueArguments): Promise<Ex
     const { max, perMs, untilMs } = queueStatus.heldByRate;
     say(
       context,
-      `the rate of ${max} in ${formatLongDuration(perMs)} is used up, so the jobs wait until ${momentOf(untilMs)}`,
+      `the rate of ${max} in ${formatLongDuration(perMs)} is used up, so the jobs wait until ${timestampOf(untilMs)}`,
     );
   }
   const rows = schedules.map((schedule) => [
     cellOf(schedule.name),
     schedule.overlap === false ? `${schedule.cron} (no overlap)` : schedule.cron,
     schedule.timeZone,
-    momentOf(schedule.nextAtMs),
+    timestampOf(schedule.nextAtMs),
     jsonCell(schedule.data),
   ]);
   await sayFurtherTable(context, ["schedule", "cron", "zone", "next", "data"], rows);
@@ -133,7 +133,7 @@ export async function jobs(
       job.state,
       job.priority,
       `${job.failures}/${job.attempts}`,
-      momentOf(job.sinceMs ?? job.dueAtMs),
+      timestampOf(job.sinceMs ?? job.dueAtMs),
       jsonCell(job.data),
       noteOf(job),
     ]);
@@ -157,10 +157,10 @@ export async function get(context: Context, argv: QueueArguments & { id: string 
     state,
     priority,
     failures: `${failures} of ${attempts} attempts`,
-    since: momentOf(job.sinceMs),
-    due: momentOf(job.dueAtMs),
+    since: timestampOf(job.sinceMs),
+    due: timestampOf(job.dueAtMs),
     schedule: job.schedule,
-    scheduled: momentOf(job.scheduledAtMs),
+    scheduled: timestampOf(job.scheduledAtMs),
     worker,
     data: jsonOf(data),
     progress: jsonOf(progress),
@@ -185,7 +185,7 @@ function noteOf({ error, progress, result, state, worker }: JobInfo): string | n
   return state === "done" ? jsonCell(result) : error === null ? null : cellOf(error);
 }
 
-function momentOf(timeMs: number | null): string | null {
+function timestampOf(timeMs: number | null): string | null {
   return timeMs === null ? null : new Date(timeMs).toJSON();
 }
 

@@ -9,7 +9,7 @@ import { wholeNumber } from "../../input/numbers.js";
 import { sayChunk } from "../../output/output.js";
 import { endWithReader } from "../../output/reader-gone.js";
 import { encodingOption, flagOption, textOption } from "../../input/shared-options.js";
-import { parseMoment } from "../../input/moment.js";
+import { parseTimestamp } from "../../input/timestamp.js";
 import { streamOptions } from "./options.js";
 import type { StreamArguments } from "./options.js";
 
@@ -32,7 +32,7 @@ function startOf({ backwards, from, last, since }: ReadArguments): StreamReadOpt
   if (from !== undefined) return { from: { seq: wholeNumber("--from", from) } };
   if (last !== undefined) return { from: { last: wholeNumber("--last", last) } };
   if (since === undefined) return {};
-  const timestampMs = parseMoment("--since", since, Date.now());
+  const timestampMs = parseTimestamp("--since", since, Date.now());
   if (!backwards) return { from: { timestampMs } };
   // A backward read starts at the newest record, so the time in --since is where the read ends.
   return timestampMs === 0 ? {} : { end: { timestampMs: timestampMs - 1 } };

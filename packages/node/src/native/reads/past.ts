@@ -25,7 +25,7 @@ export async function pastReply(
     case Op.history:
       return historyReply(requestId, await past.history(request.query, viewer));
     case Op.revisionAt: {
-      const moment = past.hasStamps ? await past.momentOf(request.timeMs, viewer) : NO_TIMES;
+      const moment = past.hasStamps ? await past.timestampOf(request.timeMs, viewer) : NO_TIMES;
       return "code" in moment ? moment : revisionAtReply(requestId, moment);
     }
     case Op.undoCheck:

@@ -4,7 +4,7 @@ import { millisecondsOf } from "./duration.js";
 const DAY = /(\d{4}-\d\d-\d\d|today|yesterday)/.source;
 const CLOCK = /(\d?\d)(:\d\d(?::\d\d(?:[.,]\d+)?)?|(?= ?[ap]m)) ?([ap]m)?/.source;
 const ZONE = /(Z|UTC|GMT|(?:UTC|GMT)?[+-]\d\d(?::?\d\d)?)/.source;
-const MOMENT = new RegExp(`^(?:${DAY}(?:[T ]|$))?(?:${CLOCK} ?${ZONE}?)?$`, "i");
+const TIMESTAMP = new RegExp(`^(?:${DAY}(?:[T ]|$))?(?:${CLOCK} ?${ZONE}?)?$`, "i");
 const UNIT_WORD = /(?<=\d) ?(?:sec(?:ond)?|min(?:ute)?|h(?:ou)?r|day|week)s?\b/gi;
 const DAY_MS = 86_400_000;
 /** The clocks of this machine and of the cluster may differ by this much. */
@@ -46,7 +46,7 @@ export function lastMsOf(pasted: string): number {
 }
 
 /** Parses the dates of `date -u`, HTTP, git and JavaScript. Returns Unix milliseconds, or NaN. */
-function printedMomentOf(text: string): number {
+function printedTimestampOf(text: string): number {
   // `Date` guesses a missing year and turns February 30 into March, so the text must name the day that it has read.
   const [weekday, , month, year] = new Date(`${text.replace(PRINTED_ZONE, "")} UTC`)
     .toUTCString()
@@ -57,7 +57,7 @@ function printedMomentOf(text: string): number {
 }
 
 /** Returns Unix milliseconds, or NaN. A time without a zone is in `localZone`, or else in that of this machine. */
-export function momentOf(pasted: string, nowMs: number, localZone?: string): number {
+export function timestampOf(pasted: string, nowMs: number, localZone?: string): number {
   const text = withoutDecoration(pasted);
   if (text === "now") return nowMs;
   const agoMs = agoMsOf(text);
@@ -65,12 +65,12 @@ export function momentOf(pasted: string, nowMs: number, localZone?: string): num
   if (/^@\d+(?:\.\d+)?$/.test(text)) return Math.round(Number(text.slice(1)) * 1000);
   // Unix milliseconds must have 13 digits, because a shorter number could be seconds or a date without dashes.
   if (/^\d{13}$/.test(text)) return Number(text);
-  return MOMENT.test(text) ? calendarMomentOf(text, nowMs, localZone) : printedMomentOf(text);
+  return TIMESTAMP.test(text) ? calendarTimestampOf(text, nowMs, localZone) : printedTimestampOf(text);
 }
 
 /** Parses a day, a time of day, or both. Returns Unix milliseconds, or NaN. */
-function calendarMomentOf(text: string, nowMs: number, localZone: string | undefined): number {
-  const [, day, hour, rest = "", meridiem, zone = localZone] = MOMENT.exec(text) ?? [];
+function calendarTimestampOf(text: string, nowMs: number, localZone: string | undefined): number {
+  const [, day, hour, rest = "", meridiem, zone = localZone] = TIMESTAMP.exec(text) ?? [];
   if (day === undefined && hour === undefined) return Number.NaN;
   const offset = offsetOf(zone);
   const timeOnDate = (date: string): number =>
@@ -100,7 +100,7 @@ function utcOffsetMsOf(offset: string, nowMs: number): number {
 
 /** Returns whether the text is only a time of day, and one that has not come yet today. */
 export function meansYesterday(pasted: string, nowMs: number, localZone?: string): boolean {
-  return momentOf(`today ${withoutDecoration(pasted)}`, nowMs, localZone) > nowMs + AHEAD_MS_MAX;
+  return timestampOf(`today ${withoutDecoration(pasted)}`, nowMs, localZone) > nowMs + AHEAD_MS_MAX;
 }
 
 /** Returns a 24-hour time. `rest` is the text after the hour, such as ":30:15", and `meridiem` is "am", "pm" or "". */

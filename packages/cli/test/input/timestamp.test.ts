@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { meansYesterday, parseMoment, shownMoment } from "../../dist/input/moment.js";
+import { meansYesterday, parseTimestamp, shownTimestamp } from "../../dist/input/timestamp.js";
 
 const NOW = Date.parse("2026-03-29T10:00:00Z");
 
@@ -41,7 +41,7 @@ describe("a time as people type it", () => {
   };
   for (const [text, meant] of Object.entries(MEANT))
     it(`takes "${text}" for ${meant} UTC`, () => {
-      expect(new Date(parseMoment("--at", text, NOW)).toISOString()).to.equal(`2026-${meant}:00.000Z`);
+      expect(new Date(parseTimestamp("--at", text, NOW)).toISOString()).to.equal(`2026-${meant}:00.000Z`);
     });
 
   it("refuses what could mean several things, or nothing", () => {
@@ -66,7 +66,7 @@ describe("a time as people type it", () => {
       "Mon, 30 Feb 2026 09:41:00 GMT",
       "Mar 1 09:41:00 IST 2026",
     ])
-      expect(() => parseMoment("--at", text, NOW), text).to.throw("but must be a time ago");
+      expect(() => parseTimestamp("--at", text, NOW), text).to.throw("but must be a time ago");
   });
 
   it("meansYesterday is true only for a bare time of day that is still in the future today", () => {
@@ -76,8 +76,8 @@ describe("a time as people type it", () => {
       expect(meansYesterday(text, NOW), text).to.equal(true);
   });
 
-  it("shownMoment prints a time that parseMoment reads back", () => {
-    expect(shownMoment(new Date(NOW))).to.equal("2026-03-29 12:00:00 +02:00");
-    expect(parseMoment("--at", shownMoment(new Date(NOW)), 0)).to.equal(NOW);
+  it("shownTimestamp prints a time that parseTimestamp reads back", () => {
+    expect(shownTimestamp(new Date(NOW))).to.equal("2026-03-29 12:00:00 +02:00");
+    expect(parseTimestamp("--at", shownTimestamp(new Date(NOW)), 0)).to.equal(NOW);
   });
 });
