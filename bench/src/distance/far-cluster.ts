@@ -29,7 +29,7 @@ export class FarCluster {
   readonly servers: Servers;
   readonly #ports: readonly number[];
   readonly #clients: GrpcClient[] = [];
-  #doors: readonly string[] = [];
+  #listeners: readonly string[] = [];
 
   private constructor(layout: Layout, ports: readonly number[]) {
     this.layout = layout;
@@ -44,7 +44,7 @@ export class FarCluster {
     const workerData = { targets, roundTripMs: layout.roundTripMs };
     const links = new Worker(new URL("links.js", import.meta.url), { workerData });
     try {
-      [cluster.#doors] = (await once(links, "message")) as [string[]];
+      [cluster.#listeners] = (await once(links, "message")) as [string[]];
       for (const name of NAMES) servers.start(name, ...cluster.#command(name));
       for (const name of NAMES) await cluster.untilCurrent(name);
       await body(cluster);
@@ -58,7 +58,7 @@ export class FarCluster {
 
   address(kind: Layout["far"], name: Name): string {
     return kind === this.layout.far
-      ? (this.#doors[NAMES.indexOf(name)] as string)
+      ? (this.#listeners[NAMES.indexOf(name)] as string)
       : this.#listens(kind, name);
   }
 

@@ -1,14 +1,14 @@
 // The delayed links run on a thread of their own, so that the load does not lengthen their delay.
 import { parentPort, workerData } from "node:worker_threads";
-import { Door, Link } from "@raftkv/server/proxy";
+import { Listener, Link } from "@raftkv/server/proxy";
 
 /** This is more than either store keeps in flight, so only their own windows limit them. */
 const WINDOW_BYTES = 256 * 1024 * 1024;
 
 const { targets, roundTripMs } = workerData as { targets: string[]; roundTripMs: number };
-const doors = targets.map(async (target) => {
+const listeners = targets.map(async (target) => {
   const link = new Link(target, WINDOW_BYTES);
   for (const direction of ["there", "back"] as const) link.set(direction, { delayMs: roundTripMs / 2 });
-  return (await Door.open((inner) => link.take(inner))).address;
+  return (await Listener.open((inner) => link.take(inner))).address;
 });
-parentPort?.postMessage(await Promise.all(doors), []);
+parentPort?.postMessage(await Promise.all(listeners), []);

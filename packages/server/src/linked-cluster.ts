@@ -2,7 +2,7 @@ import { consoleProtocol } from "@raftkv/console";
 import { etcdApi } from "@raftkv/etcd";
 import { startTestCluster } from "@raftkv/node";
 import type { NodeParts, TestCluster, TestClusterOptions } from "@raftkv/node";
-import { Door } from "./proxy/door.js";
+import { Listener } from "./proxy/listener.js";
 import { CLEAR, Link } from "./proxy/link.js";
 import type { Direction, Quality } from "./proxy/link.js";
 
@@ -49,8 +49,8 @@ function controlsOf(links: readonly Link[], endpoints: readonly string[]): TestL
  * its link. These nodes therefore advertise a dead end, and each client is left with the endpoints that it was given.
  */
 export async function startLinkedCluster(options: TestClusterOptions = {}): Promise<LinkedCluster> {
-  const deadEnd = await Door.open((socket) => socket.destroy());
-  const doors = [deadEnd];
+  const deadEnd = await Listener.open((socket) => socket.destroy());
+  const listeners = [deadEnd];
   const allLinks: Link[] = [];
   const addresses = new Map<string, string>();
   // This protocol serves nothing. It only notes where each node really listens.
@@ -70,8 +70,8 @@ export async function startLinkedCluster(options: TestClusterOptions = {}): Prom
   const endpoints = cluster.names.map(endpoint);
   const link = async (): Promise<TestLink> => {
     const links = endpoints.map((target) => new Link(target));
-    const opened = await Promise.all(links.map((one) => Door.open((socket) => one.take(socket))));
-    doors.push(...opened);
+    const opened = await Promise.all(links.map((one) => Listener.open((socket) => one.take(socket))));
+    listeners.push(...opened);
     allLinks.push(...links);
     return controlsOf(
       links,
@@ -80,7 +80,7 @@ export async function startLinkedCluster(options: TestClusterOptions = {}): Prom
   };
   const close = async (): Promise<void> => {
     for (const one of allLinks) one.drop();
-    await Promise.all([...doors.splice(0).map((door) => door.close()), cluster.close()]);
+    await Promise.all([...listeners.splice(0).map((listener) => listener.close()), cluster.close()]);
   };
   return { ...cluster, endpoint, endpoints, link, close, [Symbol.asyncDispose]: close };
 }

@@ -2,7 +2,7 @@ import { assert } from "chai";
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import type { AddressInfo, Server, Socket } from "node:net";
-import { Door, Link } from "@raftkv/server/proxy";
+import { Listener, Link } from "@raftkv/server/proxy";
 import { until } from "@raftkv/kit";
 
 /** Records the data that one end of a connection receives. */
@@ -30,7 +30,7 @@ class Heard {
 
 describe("a link", () => {
   let server: Server;
-  let door: Door;
+  let listener: Listener;
   let link: Link;
   let near: Heard;
   let far: Heard;
@@ -40,9 +40,9 @@ describe("a link", () => {
     server.listen(0, "127.0.0.1");
     await once(server, "listening");
     link = new Link(`127.0.0.1:${(server.address() as AddressInfo).port}`);
-    door = await Door.open((inner) => link.take(inner));
+    listener = await Listener.open((inner) => link.take(inner));
     const accepted = once(server, "connection");
-    const socket = connect(Number(door.address.split(":")[1]), "127.0.0.1");
+    const socket = connect(Number(listener.address.split(":")[1]), "127.0.0.1");
     near = new Heard(socket);
     far = new Heard(((await accepted) as [Socket])[0]);
   });
@@ -50,7 +50,7 @@ describe("a link", () => {
   afterEach(async () => {
     near.socket.destroy();
     far.socket.destroy();
-    await door.close();
+    await listener.close();
     server.close();
   });
 

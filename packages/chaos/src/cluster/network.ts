@@ -1,5 +1,5 @@
 import type { Socket } from "node:net";
-import { CLEAR, Door, Link, readSender } from "@raftkv/server/proxy";
+import { CLEAR, Listener, Link, readSender } from "@raftkv/server/proxy";
 import type { Dial, Direction, Held, Quality } from "@raftkv/server/proxy";
 
 /** A node's real listening addresses. */
@@ -17,8 +17,8 @@ export interface PeerTls {
 interface Node {
   readonly place: Place;
   readonly clients: Link;
-  readonly clientDoor: Door;
-  readonly peerDoor: Door;
+  readonly clientListener: Listener;
+  readonly peerListener: Listener;
 }
 
 const DIRECTIONS: readonly Direction[] = ["there", "back"];
@@ -47,8 +47,8 @@ export class Network {
     this.#nodes.set(name, {
       place,
       clients,
-      clientDoor: await Door.open((inner) => clients.take(inner)),
-      peerDoor: await Door.open((inner) => this.#receive(this.#tls?.accept(inner) ?? inner, name)),
+      clientListener: await Listener.open((inner) => clients.take(inner)),
+      peerListener: await Listener.open((inner) => this.#receive(this.#tls?.accept(inner) ?? inner, name)),
     });
     if (beside === null) return;
     copy(this.#node(beside).clients, clients);
@@ -65,12 +65,12 @@ export class Network {
 
   /** Returns the proxy address that other nodes use for this node. */
   peerAddress(name: string): string {
-    return this.#node(name).peerDoor.address;
+    return this.#node(name).peerListener.address;
   }
 
   /** Returns the proxy address that clients use for this node. */
   clientAddress(name: string): string {
-    return this.#node(name).clientDoor.address;
+    return this.#node(name).clientListener.address;
   }
 
   /** Connects a client to the node, under the faults of the node's client link. */
@@ -116,8 +116,11 @@ export class Network {
   }
 
   async close(): Promise<void> {
-    const doors = [...this.#nodes.values()].flatMap(({ clientDoor, peerDoor }) => [clientDoor, peerDoor]);
-    await Promise.all(doors.map((door) => door.close()));
+    const listeners = [...this.#nodes.values()].flatMap(({ clientListener, peerListener }) => [
+      clientListener,
+      peerListener,
+    ]);
+    await Promise.all(listeners.map((listener) => listener.close()));
     for (const link of this.#links) link.drop();
   }
 

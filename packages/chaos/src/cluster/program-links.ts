@@ -1,6 +1,6 @@
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import type { Socket } from "node:net";
-import { CLEAR, Door, Link } from "@raftkv/server/proxy";
+import { CLEAR, Listener, Link } from "@raftkv/server/proxy";
 import type { Direction, Quality } from "@raftkv/server/proxy";
 import { holdsSocket, socketTable } from "@raftkv/launcher";
 
@@ -25,7 +25,7 @@ export class ProgramLinks {
   openedByCallers = 0;
   readonly #nodes = new Map<string, { readonly port: number; readonly link: Link; readonly ownLink: Link }>();
   /** Each node's proxy port. It is open only while the node listens, so that a refusal still means "nothing was sent". */
-  readonly #doors = new Map<string, Promise<Door>>();
+  readonly #listeners = new Map<string, Promise<Listener>>();
   /** This process's sockets, each with its local port, which a socket forgets when it closes. */
   readonly #ownSockets = new Map<Socket, number | undefined>();
   /** The nodes that the program cannot connect to. */
@@ -42,7 +42,7 @@ export class ProgramLinks {
   get isCut(): boolean {
     const links = [...this.#nodes.values()].map(({ link }) => link);
     return (
-      this.#doors.size === 0 ||
+      this.#listeners.size === 0 ||
       this.#barred.length > 0 ||
       links.some((link) => link.quality("there").cut || link.quality("back").cut)
     );
@@ -61,10 +61,10 @@ export class ProgramLinks {
     this.#nodes.set(name, { port, link: new Link(target), ownLink: new Link(target) });
   }
 
-  async openDoor(name: string): Promise<void> {
+  async openListener(name: string): Promise<void> {
     const node = this.#nodes.get(name);
     if (node === undefined) return;
-    const door = Door.open((inner) => {
+    const listener = Listener.open((inner) => {
       // A connection that was reset already is dropped, because it does not say whose it was.
       if (inner.remotePort === undefined) return void inner.destroy();
       if (this.#isOwn(inner)) return node.ownLink.take(inner);
@@ -79,14 +79,14 @@ export class ProgramLinks {
       this.heardMs = performance.now();
       inner.on("data", () => (this.heardMs = performance.now()));
     }, node.port);
-    this.#doors.set(name, door);
-    await door;
+    this.#listeners.set(name, listener);
+    await listener;
   }
 
-  async closeDoor(name: string): Promise<void> {
-    const door = this.#doors.get(name)?.catch(() => null);
-    this.#doors.delete(name);
-    await (await door)?.close();
+  async closeListener(name: string): Promise<void> {
+    const listener = this.#listeners.get(name)?.catch(() => null);
+    this.#listeners.delete(name);
+    await (await listener)?.close();
   }
 
   set(direction: Direction, quality: Partial<Quality>): void {
@@ -111,7 +111,7 @@ export class ProgramLinks {
     unsubscribe(DIALS, this.#onDial);
     this.bar([...this.#nodes.keys()]);
     this.#nodes.clear();
-    await Promise.all([...this.#doors.keys()].map((name) => this.closeDoor(name)));
+    await Promise.all([...this.#listeners.keys()].map((name) => this.closeListener(name)));
   }
 
   /** Returns whether this process has made the connection. A socket that is still connecting has no remote port yet. */

@@ -82,7 +82,7 @@ export class ScratchCluster implements Target {
       onListening: () => {
         this.#created.add(name);
         this.#links
-          ?.openDoor(name)
+          ?.openListener(name)
           .catch(({ message }: Error) => this.#onExit(`${name} has no proxy: ${message}`, null));
       },
     });
@@ -102,7 +102,7 @@ export class ScratchCluster implements Target {
     const running = names.filter((name) => this.#signal(name, "SIGKILL"));
     const ends = running.flatMap((name) => this.#running.get(name)?.ended ?? []);
     for (const name of running) this.#running.delete(name);
-    await Promise.all([...ends, ...running.map(async (name) => this.#links?.closeDoor(name))]);
+    await Promise.all([...ends, ...running.map(async (name) => this.#links?.closeListener(name))]);
     return running;
   }
 

@@ -3,7 +3,7 @@
 import type { Context } from "@raftkv/base/command";
 import { waitUntil } from "@raftkv/launcher";
 import { CHECK_LIMIT_MS, Callers } from "./callers.js";
-import type { Calms } from "./calms.js";
+import type { QuietPeriods } from "./quiet-periods.js";
 import { OutputRecorder } from "../output/output-recorder.js";
 import { hasProgramFaults } from "./plan.js";
 import { SETTLE_MS } from "./stage.js";
@@ -19,7 +19,7 @@ export interface ProgramOptions {
   /** Its environment leads the user's commands to the scratch cluster. */
   readonly context: Context;
   /** These are the periods without faults, in which leases can expire. */
-  readonly calms: Calms;
+  readonly quiet: QuietPeriods;
   /** Is called if the program or a check has failed. It must end the faults. */
   readonly onFailed: (reason: string) => void;
   /** Is called if --load or --check-each cannot be run. It must end the faults. */
@@ -40,7 +40,7 @@ export class ProgramUnderTest {
   readonly #options: ProgramOptions;
 
   constructor(stage: Stage, options: ProgramOptions) {
-    const { calms, context, onFailed } = options;
+    const { quiet, context, onFailed } = options;
     const { cluster, links, plan } = stage;
     this.#stage = stage;
     this.#options = options;
@@ -52,7 +52,7 @@ export class ProgramUnderTest {
       context,
       recorder: this.recorder,
       fail: onFailed,
-      onServiceEnded: () => void calms.noteOldLeases(),
+      onServiceEnded: () => void quiet.noteOldLeases(),
     });
   }
 
@@ -105,7 +105,7 @@ export class ProgramUnderTest {
   async stopService(): Promise<void> {
     const { faultsOver, plan } = this.#stage;
     if (plan.check !== null && this.hasConnected)
-      await this.#options.calms.lastCalm(() => this.callers.stopLoad());
+      await this.#options.quiet.waitAtEnd(() => this.callers.stopLoad());
     // The service is stopped only once it is up, so that one which keeps exiting still fails.
     await waitUntil(() => this.supervisor.isUp || faultsOver.aborted, { limitMs: Infinity });
     await this.callers.stopLoad();

@@ -9,21 +9,21 @@ import { CRASH } from "../faults/program-faults.js";
 import type { ProgramTarget } from "../faults/program-faults.js";
 import { planRound } from "../faults/schedule.js";
 import type { PlannedFault } from "../faults/schedule.js";
-import type { Calms } from "./calms.js";
+import type { QuietPeriods } from "./quiet-periods.js";
 import type { FaultPlayer } from "./fault-player.js";
 import { hasProgramFaults, isProgramFault } from "./plan.js";
 import { SETTLE_MS } from "./stage.js";
 import type { Stage } from "./stage.js";
 
-/** A program gets a calm, a period without faults in which leases can expire, about this often. */
-const CALM_EVERY_MS = 40_000;
+/** A program gets a quiet period, in which leases can expire, about this often. */
+const QUIET_EVERY_MS = 40_000;
 /** The command gives up on a fault that the program has not met after both this many rounds and this time. */
 const ROUNDS_MAX = 5;
 const PATIENCE_MS = 120_000;
 
 export interface RoundsOptions {
   readonly player: FaultPlayer;
-  readonly calms: Calms;
+  readonly quiet: QuietPeriods;
   /** Judges a service by its load and --check-each. */
   readonly afterFault: () => Promise<void> | undefined;
   /** Fires `faultsOver`. */
@@ -35,12 +35,12 @@ type Turn = PlannedFault<ProgramTarget> & { readonly restMs: number };
 
 export async function playRounds(stage: Stage, options: RoundsOptions): Promise<void> {
   const { faultsOver, met, plan, rest, timeline } = stage;
-  const { afterFault, calms, endFaults, player } = options;
+  const { afterFault, quiet, endFaults, player } = options;
   const hasProgram = plan.program.length > 0;
   const endsWhenMet = plan.isService || plan.repeats;
   const random = new Random(plan.seed);
   const beganMs = timeline.nowMs();
-  let lastCalmMs = beganMs;
+  let lastQuietMs = beganMs;
   for (let rounds = 1; !faultsOver.aborted; rounds += 1) {
     const round = planTurns(stage, random);
     // The program gets `settleMs` more after a fault at it. The recovery and the check have used up `restedMs`.
@@ -54,11 +54,11 @@ export async function playRounds(stage: Stage, options: RoundsOptions): Promise<
       settleMs = isProgramFault(turn.nemesis.name) ? SETTLE_MS : 0;
       restedMs = timeline.nowMs() - undoneMs;
       if (endsWhenMet && met.size === plan.faults.length) return;
-      // Leases expire during the long faults at the program too, so a round with those needs no calm within it.
-      const mayCalm = hasProgram && (!hasProgramFaults(plan) || turn === round.at(-1));
-      if (mayCalm && timeline.nowMs() - lastCalmMs >= CALM_EVERY_MS) {
-        await calms.calm();
-        lastCalmMs = timeline.nowMs();
+      // Leases expire during the long faults at the program too, so a round with those needs no quiet period within it.
+      const mayBeQuiet = hasProgram && (!hasProgramFaults(plan) || turn === round.at(-1));
+      if (mayBeQuiet && timeline.nowMs() - lastQuietMs >= QUIET_EVERY_MS) {
+        await quiet.wait();
+        lastQuietMs = timeline.nowMs();
       }
     }
     if (hasProgramFaults(plan)) await rest(SETTLE_MS);

@@ -12,7 +12,7 @@ import type { Client } from "@raftkv/client";
 import type { Context } from "@raftkv/base/command";
 import { ProgramLinks } from "../cluster/program-links.js";
 import { RECOVERY_MS, ScratchCluster } from "../cluster/scratch-cluster.js";
-import { Calms } from "./calms.js";
+import { QuietPeriods } from "./quiet-periods.js";
 import { FaultPlayer } from "./fault-player.js";
 import { OWN_CLIENT_NAME, findInterference } from "./interference.js";
 import { OwnClient } from "./own-client.js";
@@ -165,9 +165,9 @@ export class Run {
     if (closing.aborted) return connection.close();
     this.#connection = connection;
     timeline.originMs = performance.now();
-    // Calms are the periods without faults, in which leases can expire.
-    const calms = new Calms(this.#stage, connection);
-    const program = hasProgram ? this.#newProgram(calms) : null;
+    // Leases can expire in the quiet periods.
+    const quiet = new QuietPeriods(this.#stage, connection);
+    const program = hasProgram ? this.#newProgram(quiet) : null;
     this.#program = program;
     const ownClient = new OwnClient(timeline);
     this.ownClient = ownClient;
@@ -181,18 +181,18 @@ export class Run {
         this.#endEarly(error.message, NOBODY),
       );
     }
-    await this.#injectFaults(program, ownClient, calms);
+    await this.#injectFaults(program, ownClient, quiet);
     await this.#programEnded;
     ownClient.stop();
     await ownClientEnded;
   }
 
-  #newProgram(calms: Calms): ProgramUnderTest {
+  #newProgram(quiet: QuietPeriods): ProgramUnderTest {
     const endpoints = this.#links.endpoints.join();
     const added = programEnvironment(this.#context, endpoints, this.cluster.dir);
     return new ProgramUnderTest(this.#stage, {
       context: { ...this.#context, env: { ...this.#context.env, ...added } },
-      calms,
+      quiet,
       onFailed: (reason) => this.#failProgram(reason),
       onError: (error) => this.#endEarly(error.message, NOBODY),
     });
@@ -232,7 +232,11 @@ export class Run {
   }
 
   /** Waits for the program to connect, plays the faults, and stops a service. */
-  async #injectFaults(program: ProgramUnderTest | null, ownClient: OwnClient, calms: Calms): Promise<void> {
+  async #injectFaults(
+    program: ProgramUnderTest | null,
+    ownClient: OwnClient,
+    quiet: QuietPeriods,
+  ): Promise<void> {
     const player = new FaultPlayer(this.#stage, {
       ownClient,
       supervisor: program?.supervisor ?? null,
@@ -240,7 +244,7 @@ export class Run {
     });
     const endFaults = (): void => this.#faultsOver.abort();
     const play = (): Promise<void> =>
-      playRounds(this.#stage, { player, calms, afterFault: () => program?.judge(), endFaults });
+      playRounds(this.#stage, { player, quiet, afterFault: () => program?.judge(), endFaults });
     if (program === null) await play();
     else {
       await program.prepareForFaults();

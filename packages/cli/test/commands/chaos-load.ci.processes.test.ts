@@ -147,13 +147,13 @@ describe("a service under raftkv chaos", () => {
         /^the program made 0 writes; --load gives it work$/m,
       ));
 
-  it("is crashed first, mostly during its work, and gets a calm of 15 s with a default lock @long", async () => {
+  it("is crashed first, mostly during its work, and gets a quiet period of 15 s with a default lock @long", async () => {
     const source = `for (let at = 0; at < 12; at += 1) await client.put("default", "v");
       console.log("at work");
       void client.lock("lock").catch(() => {});
       for (;; await sleep(100)) await client.put("k", "v");`;
     const run = chaos(["--faults=kill-all,crash", "--check=true", ...serviceOf(source)]);
-    await run.ends(0, /crash ended[^]*killed all nodes[^]*a calm of 15 s began/);
+    await run.ends(0, /crash ended[^]*killed all nodes[^]*a quiet period of 15 s began/);
     const runs = run.output().split("was killed by the fault crash").slice(0, -1);
     expect(runs.filter((text) => text.includes("at work")).length).to.be.above(runs.length / 2);
   });
@@ -163,7 +163,7 @@ describe("a service under raftkv chaos", () => {
       void client.lock("lock", { ttlSeconds: 30 }).then(() => console.log("locked"));
       for (;; await sleep(100)) await client.put("k", "v");`;
     const run = chaos(["--faults=crash", "--check=true", ...serviceOf(source)]);
-    await run.ends(0, /a calm of [34]\d s began\n[^]*^locked$[^]*was stopped with SIGTERM/m);
+    await run.ends(0, /a quiet period of [34]\d s began\n[^]*^locked$[^]*was stopped with SIGTERM/m);
   });
 
   it("has a page that folds its lock, and whose command gives a shell the same words @long", async () => {

@@ -1,3 +1,3 @@
 // These TCP proxies break connections on purpose, for test clusters and for chaos.
-export * from "./door.js";
+export * from "./listener.js";
 export * from "./link.js";

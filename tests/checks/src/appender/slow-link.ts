@@ -1,4 +1,4 @@
-import { Door, Link } from "@raftkv/server/proxy";
+import { Listener, Link } from "@raftkv/server/proxy";
 
 /** Opens a proxy that adds `delayMs` of latency in each direction. While `hold` is on, it queues all traffic. */
 export async function slowLink(target: string, delayMs: number) {
@@ -8,10 +8,10 @@ export async function slowLink(target: string, delayMs: number) {
     link.set("back", { cut, delayMs });
   };
   hold(false);
-  const door = await Door.open((inner) => link.take(inner));
+  const listener = await Listener.open((inner) => link.take(inner));
   const close = (): Promise<void> => {
     link.drop();
-    return door.close();
+    return listener.close();
   };
-  return { address: door.address, hold, close };
+  return { address: listener.address, hold, close };
 }

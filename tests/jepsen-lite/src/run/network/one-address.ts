@@ -5,7 +5,7 @@ import { writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import type { Socket } from "node:net";
 import { join } from "node:path";
-import { Door } from "@raftkv/server/proxy";
+import { Listener } from "@raftkv/server/proxy";
 import { until } from "@raftkv/kit";
 import { freePorts } from "@raftkv/node";
 
@@ -20,14 +20,14 @@ export function hasHaproxy(): boolean {
 export class OneAddress {
   readonly address: string;
   readonly #haproxy: ChildProcess;
-  readonly #dead: readonly Door[];
-  readonly #backends: readonly Door[];
+  readonly #dead: readonly Listener[];
+  readonly #backends: readonly Listener[];
 
   private constructor(
     address: string,
     haproxy: ChildProcess,
-    dead: readonly Door[],
-    backends: readonly Door[],
+    dead: readonly Listener[],
+    backends: readonly Listener[],
   ) {
     this.address = address;
     this.#haproxy = haproxy;
@@ -41,9 +41,12 @@ export class OneAddress {
     nodes: number,
     take: (at: number, inner: Socket) => void,
   ): Promise<OneAddress> {
-    const dead = [await Door.open((inner) => inner.resume()), await Door.open((inner) => inner.destroy())];
+    const dead = [
+      await Listener.open((inner) => inner.resume()),
+      await Listener.open((inner) => inner.destroy()),
+    ];
     const backends = await Promise.all(
-      Array.from({ length: nodes }, (_, at) => Door.open((inner) => take(at, inner))),
+      Array.from({ length: nodes }, (_, at) => Listener.open((inner) => take(at, inner))),
     );
     const [port] = (await freePorts(1)) as [number];
     const lines = [
@@ -68,11 +71,11 @@ export class OneAddress {
 
   /** Returns an address that never answers for half of the members, and one that hangs up for the others. */
   advertised(name: string): string {
-    return (this.#dead[name.charCodeAt(name.length - 1) % 2] as Door).address;
+    return (this.#dead[name.charCodeAt(name.length - 1) % 2] as Listener).address;
   }
 
   async close(): Promise<void> {
     this.#haproxy.kill("SIGKILL");
-    await Promise.all([...this.#dead, ...this.#backends].map((door) => door.close()));
+    await Promise.all([...this.#dead, ...this.#backends].map((listener) => listener.close()));
   }
 }

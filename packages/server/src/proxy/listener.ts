@@ -9,7 +9,7 @@ const HEAD_END = "\r\n\r\n";
 const NAME = new RegExp(`^${PEER_NAME_HEADER}:[ \\t]*(\\S+)[ \\t]*$`, "im");
 
 /** A listening port that stands in for a node's address, and passes each connection to a callback. */
-export class Door {
+export class Listener {
   readonly address: string;
   readonly #server: Server;
   readonly #open = new Set<Socket>();
@@ -25,11 +25,11 @@ export class Door {
     });
   }
 
-  static async open(take: (inner: Socket) => void, port = 0): Promise<Door> {
+  static async open(take: (inner: Socket) => void, port = 0): Promise<Listener> {
     const server = createServer();
     server.listen(port, "127.0.0.1");
     await once(server, "listening");
-    return new Door(server, take);
+    return new Listener(server, take);
   }
 
   async close(): Promise<void> {

@@ -1,19 +1,19 @@
-// A calm is a period without faults, in which leases can expire. Otherwise each new leader would renew them, and the
+// A quiet period has no faults, so that leases can expire. Otherwise each new leader would renew them, and the
 // program would wait for ever for a lock whose holder has died.
 import type { Client } from "@raftkv/client";
 import { RECOVERY_MS } from "../cluster/scratch-cluster.js";
 import type { Stage } from "./stage.js";
 
-/** A calm outlasts a default lease of 10 s. */
-const CALM_MS = 15_000;
-/** The last calm waits for an old lease only if that ends within this time. */
+/** A quiet period outlasts a default lease of 10 s. */
+const QUIET_MS = 15_000;
+/** The last quiet period waits for an old lease only if that ends within this time. */
 const LEASE_WAIT_MS = 120_000;
-/** The last calm is this many times as long as the old lease, so that the service can then work off its backlog. */
+/** The last quiet period is this many times as long as the old lease, so that the service can then work off its backlog. */
 const LEASE_FACTOR = 1.5;
-/** The load of --load goes on for this long in the last calm, since some bugs show only in later requests. */
+/** The load of --load goes on for this long in the last quiet period, since some bugs show only in later requests. */
 const LOAD_MS = 5_000;
 
-export class Calms {
+export class QuietPeriods {
   readonly #stage: Stage;
   readonly #connection: Client;
   /** These leases existed when a run of the service ended, so they may hold the locks of a dead process. */
@@ -29,19 +29,22 @@ export class Calms {
     for (const { lease } of await this.#leases()) this.#oldLeases.add(lease);
   }
 
-  async calm(ms = CALM_MS): Promise<void> {
+  async wait(ms = QUIET_MS): Promise<void> {
     const { faultsOver, mark, rest } = this.#stage;
-    if (!faultsOver.aborted) mark(`a calm of ${ms / 1_000} s began`);
+    if (!faultsOver.aborted) mark(`a quiet period of ${ms / 1_000} s began`);
     await rest(ms);
   }
 
   /** Lets the service finish what the faults have interrupted. It may first have to wait for an old lease to end. */
-  async lastCalm(stopLoad: () => Promise<void> | undefined): Promise<void> {
+  async waitAtEnd(stopLoad: () => Promise<void> | undefined): Promise<void> {
     const awaited = (await this.#leases()).filter(
       ({ lease, remainingMs }) => this.#oldLeases.has(lease) && remainingMs <= LEASE_WAIT_MS,
     );
-    const ms = awaited.reduce((most, { remainingMs }) => Math.max(most, remainingMs * LEASE_FACTOR), CALM_MS);
-    await Promise.all([this.calm(Math.ceil(ms / 1_000) * 1_000), this.#stage.rest(LOAD_MS).then(stopLoad)]);
+    const ms = awaited.reduce(
+      (most, { remainingMs }) => Math.max(most, remainingMs * LEASE_FACTOR),
+      QUIET_MS,
+    );
+    await Promise.all([this.wait(Math.ceil(ms / 1_000) * 1_000), this.#stage.rest(LOAD_MS).then(stopLoad)]);
   }
 
   /** Lists the leases, or none after an error. Our own client reports a broken cluster. */
