@@ -196,7 +196,7 @@ const DURABLE: WhenDurable = () => Promise.resolve();
 
 async function open(directory: string, options: Partial<StoreOptions>): Promise<Store> {
   const store = await Store.open(directory, options);
-  store.attachGroup({ smallState: () => new Map() });
+  store.attachGroup({ metadata: () => new Map() });
   return store;
 }
 

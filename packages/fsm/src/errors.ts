@@ -24,8 +24,8 @@ export class CatalogFormatError extends Error {
   readonly code = "BAD_CATALOG";
 }
 
-export class SmallStateFormatError extends Error {
-  override readonly name = "SmallStateFormatError";
+export class MetadataFormatError extends Error {
+  override readonly name = "MetadataFormatError";
   readonly code = "BAD_SMALL_STATE";
 }
 

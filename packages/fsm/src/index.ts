@@ -28,7 +28,7 @@ export {
   CommandTooLargeError,
   InvalidCommandError,
   NewerFormatError,
-  SmallStateFormatError,
+  MetadataFormatError,
 } from "./errors.js";
 export type { Alarm } from "./state/alarms.js";
 export { backupNoteIn } from "./state/backup-note.js";

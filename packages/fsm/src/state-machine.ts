@@ -20,7 +20,7 @@ import { LOG_FORMAT } from "./command/log-format.js";
 import { load, mustLoad } from "./apply/loading.js";
 import type { Loaded, LoadedCommand } from "./apply/loading.js";
 import { MachineState } from "./state/machine-state.js";
-import type { MutationBatch, SmallStateSlices, Store } from "@raftkv/store";
+import type { MutationBatch, MetadataSlices, Store } from "@raftkv/store";
 import type { Decision } from "./apply/context.js";
 import type { Alarm } from "./state/alarms.js";
 import { ExpiringKeys } from "./state/expiring-keys.js";
@@ -67,7 +67,7 @@ export interface HashPoint {
   /** The first key of the portion to compare, or null to compare everything. */
   readonly start: Uint8Array | null;
   /** Encodes the state other than keys. Call it before the next entry is applied, and consume every slice. */
-  readonly state: () => SmallStateSlices;
+  readonly state: () => MetadataSlices;
 }
 
 /**
@@ -91,9 +91,9 @@ export class StateMachine {
   onHashCheck: ((point: HashPoint) => void) | null = null;
 
   /**
-   * Loads the small state (leases, sessions, users and so on) from the store's checkpoint. From then on the store
+   * Loads the metadata (leases, sessions, users and so on) from the store's checkpoint. From then on the store
    * refuses writes that bypass the state machine (S6).
-   * @throws {CatalogFormatError | SmallStateFormatError} if the small state is malformed.
+   * @throws {CatalogFormatError | MetadataFormatError} if the metadata is malformed.
    * @throws {NewerFormatError} if a newer version wrote it.
    */
   constructor(
@@ -112,7 +112,7 @@ export class StateMachine {
     this.past = new PastReads(store, state);
     // A key with a TTL of its own keeps its expiry time in its lease field. Such a "due mark" names no lease.
     store.attachGroup({
-      smallState: () => state.encode(sliceBytes),
+      metadata: () => state.encode(sliceBytes),
       keysOfLease: (lease) => (isDueMark(lease) ? null : state.leases.keysOf(lease)),
       leaseKeys: (lease, change) => {
         if (!isDueMark(lease)) state.leases.keysChanged(lease, change);
@@ -322,7 +322,7 @@ export class StateMachine {
     this.#state.beginTerm(batch.revision);
   }
 
-  /** Changes keys, small state and applied index synchronously, so a checkpoint never sees half an entry. */
+  /** Changes keys, metadata and applied index synchronously, so a checkpoint never sees half an entry. */
   #execute(
     batch: MutationBatch,
     entry: CommittedEntry,
@@ -419,7 +419,7 @@ export class StateMachine {
 
   #reportHashPoint(index: number, revision: number, start: Uint8Array | null): void {
     const { compactionFloor: floor } = this.#store;
-    const state = (): SmallStateSlices => this.#state.encode(this.#sliceBytes);
+    const state = (): MetadataSlices => this.#state.encode(this.#sliceBytes);
     this.onHashCheck?.({ index, revision, floor, start, state });
   }
 }

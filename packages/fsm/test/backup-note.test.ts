@@ -37,7 +37,7 @@ describe("the command backupNote", () => {
     expect(log.machine.backupNote.text).to.equal("a member");
   });
 
-  it("needs format 9, and has no piece in the small state before its first use (F10)", async () => {
+  it("needs format 9, and has no piece in the metadata before its first use (F10)", async () => {
     expect(formatOf({ kind: "backupNote", version: 1, text: "" })).to.equal(9);
     const state = new MachineState(1, () => null);
     expect((await collectState(state.encode())).has("backup")).to.equal(false);

@@ -8,7 +8,7 @@ import {
   Store,
   StoreFailedError,
   collectState,
-  hashSmallState,
+  hashMetadata,
   hashWhole,
 } from "@raftkv/store";
 import { byTier } from "@raftkv/kit";
@@ -131,11 +131,11 @@ describe("StateMachine", () => {
     const laterChanges = entries(6, [put("a", "3"), del("a"), { kind: "leaseRevoke", lease: 2 }]);
 
     const hashAt = async (point: HashPoint): Promise<string> => {
-      const smallState = collectState(point.state()).then((pieces) => hashSmallState(pieces, point.floor));
+      const metadata = collectState(point.state()).then((pieces) => hashMetadata(pieces, point.floor));
       // The keys are hashed only after the rest of the batch has been applied.
       await Promise.resolve();
       const contents = await store.hashSlowly(point.revision, EVERY_KEY, noWait);
-      return hashWhole(point, contents.hash, await smallState);
+      return hashWhole(point, contents.hash, await metadata);
     };
     const wholeHashes: Promise<string>[] = [];
     const partStarts: Uint8Array[] = [];

@@ -1,4 +1,4 @@
-import type { SmallStateSlices } from "./checkpoint/small-state.js";
+import type { MetadataSlices } from "./checkpoint/metadata.js";
 
 /** The Raft group's state machine, which applies log entries to the store. */
 export interface AttachedGroup {
@@ -7,7 +7,7 @@ export interface AttachedGroup {
    * applied while the store reads the slices, but they must not affect the slices or their bytes. The store calls this
    * method at the start of a checkpoint, and always reads every slice.
    */
-  smallState(): SmallStateSlices;
+  metadata(): MetadataSlices;
   /** Called when an entry takes effect, with the net change in the number of keys attached to `lease`. */
   leaseKeys?(lease: number, change: number): void;
   /** Returns the lease's key count, or null if it is not tracked. The store uses it to detect lost records (S13). */

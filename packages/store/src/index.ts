@@ -7,8 +7,8 @@ export {
   peekCheckpoint,
 } from "./checkpoint/checkpoint-file.js";
 export type { Checkpoint } from "./checkpoint/checkpoint-file.js";
-export type { SmallStateSlices } from "./checkpoint/small-state.js";
-export { EVERY_KEY, hashSmallState, hashWhole } from "./read/contents-hash.js";
+export type { MetadataSlices } from "./checkpoint/metadata.js";
+export { EVERY_KEY, hashMetadata, hashWhole } from "./read/contents-hash.js";
 export type { HashedPart, KeysPart } from "./read/contents-hash.js";
 export type { WhenDurable } from "./checkpoint/checkpointer.js";
 export {
@@ -46,7 +46,7 @@ export type { LogBegin } from "./snapshot/snapshot-install.js";
 export type { SnapshotReader } from "./snapshot/snapshot-reader.js";
 export { receiveSnapshot } from "./snapshot/snapshot-writer.js";
 export type { SnapshotWriter } from "./snapshot/snapshot-writer.js";
-export { collectState } from "./checkpoint/small-state.js";
+export { collectState } from "./checkpoint/metadata.js";
 export { Store } from "./store.js";
 export type { AttachedGroup } from "./attached-group.js";
 export type { Past } from "./read/past.js";

@@ -2,7 +2,7 @@ import type { KeyRange } from "@raftkv/base";
 import { isBlank } from "./read/blank-range.js";
 import { listChanges } from "./read/change-list.js";
 import type { ChangeList, ChangesLimit } from "./read/change-list.js";
-import { EVERY_KEY, hashContents, hashSmallState, hashWhole } from "./read/contents-hash.js";
+import { EVERY_KEY, hashContents, hashMetadata, hashWhole } from "./read/contents-hash.js";
 import type { HashedPart, KeysPart, Pace } from "./read/contents-hash.js";
 import { CompactedError, FutureRevisionError, StoreCorruptError } from "./bytes/errors.js";
 import { folderUsage } from "./read/folder-usage.js";
@@ -17,8 +17,8 @@ import { Past } from "./read/past.js";
 import { readRange } from "./read/range.js";
 import type { RangeList, RangeQuery, RangeResult } from "./read/range.js";
 import { peekKey, readKey, viewKey } from "./read/read-key.js";
-import { collectState } from "./checkpoint/small-state.js";
-import type { SmallStateSlices } from "./checkpoint/small-state.js";
+import { collectState } from "./checkpoint/metadata.js";
+import type { MetadataSlices } from "./checkpoint/metadata.js";
 import { sizesOf } from "./disk/sizes.js";
 import type { StoreSizes } from "./disk/sizes.js";
 import type { StoreParts } from "./store-parts.js";
@@ -90,7 +90,7 @@ export abstract class ReadableStore {
   protected abstract countedKeys(lease: number): number | null;
 
   /** Returns the current state other than keys. It is called between batches, and all slices are always read. */
-  protected abstract sampleState(): SmallStateSlices;
+  protected abstract sampleState(): MetadataSlices;
 
   /** The current revision. As in etcd, it counts the transactions that changed a key. It is 0 in an empty store. */
   get revision(): number {
@@ -335,7 +335,7 @@ export abstract class ReadableStore {
     const position = { ...this.parts.position };
     const { index: appliedIndex, revision } = position;
     const [state, { hash: contents }] = await Promise.all([
-      collectState(this.sampleState()).then((pieces) => hashSmallState(pieces, position.floor)),
+      collectState(this.sampleState()).then((pieces) => hashMetadata(pieces, position.floor)),
       onProgress === undefined
         ? this.hash()
         : this.hashSlowly(revision, EVERY_KEY, async (_tookMs, keys = 0) => onProgress(keys)),

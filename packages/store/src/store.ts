@@ -30,8 +30,8 @@ import type { StoreDisk, StoreOptions } from "./options.js";
 import { ReadableStore } from "./readable-store.js";
 import type { Applied } from "./readable-store.js";
 import { Flusher } from "./checkpoint/flusher.js";
-import { collectState } from "./checkpoint/small-state.js";
-import type { SmallStateSlices } from "./checkpoint/small-state.js";
+import { collectState } from "./checkpoint/metadata.js";
+import type { MetadataSlices } from "./checkpoint/metadata.js";
 import { SnapshotReader } from "./snapshot/snapshot-reader.js";
 
 /** The time that `writeAhead` may use per event-loop turn. Scans have a separate budget. */
@@ -90,7 +90,7 @@ export class Store extends ReadableStore {
       ...parts.emptyRevisions.ofCheckpoint(position.floor),
       collected: this.#collector.collected,
     });
-    const state = (): SmallStateSlices => this.sampleState();
+    const state = (): MetadataSlices => this.sampleState();
     const { inlineValueBytesMax, collectedPerStep, tableBytes, memtableBytesMax } = options;
     this.#flusher = new Flusher({
       ...parts,
@@ -425,8 +425,8 @@ export class Store extends ReadableStore {
     if (this.#snapshotOpening !== null) await this.#snapshotOpening;
   }
 
-  protected override sampleState(): SmallStateSlices {
-    return this.#group?.smallState() ?? new Map(this.#directState);
+  protected override sampleState(): MetadataSlices {
+    return this.#group?.metadata() ?? new Map(this.#directState);
   }
 
   /** Fails the store if the error shows corruption (S14). Returns the error that the caller should throw. */

@@ -191,7 +191,7 @@ describe("Store", () => {
   it("S6: beginBatch throws without a group, and attachGroup throws for a second group", async () => {
     const other = await Store.open(await makeDirectory());
     expect(() => other.beginBatch()).to.throw(InvariantViolation);
-    const group = { smallState: () => new Map<string, Uint8Array>() };
+    const group = { metadata: () => new Map<string, Uint8Array>() };
     other.attachGroup(group);
     expect(() => other.attachGroup(group)).to.throw(InvariantViolation);
     await other.close();

@@ -4,7 +4,7 @@ import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
 import { refused } from "../command/result.js";
 import type { Refused } from "../command/result.js";
-import { encodePiece } from "../state/small-state.js";
+import { encodePiece } from "../state/metadata.js";
 import { joinAllKeys } from "./all-keys.js";
 import { ALL_KEYS, ROOT_RIGHTS, Rights } from "./rights.js";
 import {

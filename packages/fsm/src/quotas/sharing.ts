@@ -10,7 +10,7 @@ import type { CommandResult, Refused } from "../command/result.js";
 import type { Authors, ClientRef } from "../history/authors.js";
 import type { Settings } from "../state/settings.js";
 import { DEFAULT_STREAMS_MAX } from "../state/settings.js";
-import { encodePiece } from "../state/small-state.js";
+import { encodePiece } from "../state/metadata.js";
 import { clientHolder, userHolder } from "./holdings.js";
 import type { Holder, HoldingsView } from "./holdings.js";
 import type { Owners } from "./owners.js";

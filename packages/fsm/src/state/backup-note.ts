@@ -1,6 +1,6 @@
 import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
-import { decodePiece } from "./small-state.js";
+import { decodePiece } from "./metadata.js";
 
 export const BACKUP_STATE = "backup";
 

@@ -26,7 +26,7 @@ import { Sharing } from "../quotas/sharing.js";
 import { Sessions } from "./sessions.js";
 import { DEFAULT_SETTINGS, readSettings, writeSettings } from "./settings.js";
 import type { Settings } from "./settings.js";
-import { decodePiece, encodePiece, pieceHead } from "./small-state.js";
+import { decodePiece, encodePiece, pieceHead } from "./metadata.js";
 
 const ALARMS_STATE = "alarms";
 const AUTHORS_STATE = "authors";
@@ -45,7 +45,7 @@ const SETTINGS_STATE = "settings";
 const STREAMS_STATE = "streams";
 const USERS_STATE = "users";
 
-/** The "small state": all replicated state except the keys. Replicas at the same index have the same state (F3). */
+/** The metadata: all replicated state except the keys. Replicas at the same index have the same state (F3). */
 export class MachineState {
   readonly sessions = new Sessions();
   readonly leases = new Leases();

@@ -9,7 +9,7 @@ import { KeptResults } from "./kept-results.js";
 import { refused } from "../command/result.js";
 import type { CommandResult, Refused } from "../command/result.js";
 import { resultBytes } from "../command/result-codec.js";
-import { encodePiece } from "./small-state.js";
+import { encodePiece } from "./metadata.js";
 import type { Settings } from "./settings.js";
 
 /** A client session, which deduplicates retries (F3). Its id is the index of the entry that opened it. */

@@ -5,7 +5,7 @@ import { MachineState } from "../state/machine-state.js";
 type Pieces = ReadonlyMap<string, Uint8Array>;
 
 /**
- * Returns a snapshot's small state with all expiry and trimming suspended (F11). Also raises the log format to
+ * Returns a snapshot's metadata with all expiry and trimming suspended (F11). Also raises the log format to
  * `CALENDAR_FORMAT`, so that an older version refuses the data instead of ignoring the suspension.
  */
 export function withExpiryHeld(pieces: Pieces, groupId: number): Promise<Pieces> {

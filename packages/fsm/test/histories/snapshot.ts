@@ -32,7 +32,7 @@ export class Sender {
     const machine = new StateMachine(store, { sliceBytes: spec.sliceBytes });
     await machine.apply(log.entries.slice(0, index));
     const opening = store.openSnapshot();
-    // Apply one more entry meanwhile. The snapshot's small state must still match the snapshot's index.
+    // Apply one more entry meanwhile. The snapshot's metadata must still match the snapshot's index.
     const applying = machine.apply(log.entries.slice(store.applied.index, index + 1));
     const reader = await opening;
     await applying;

@@ -75,7 +75,7 @@ export const FORMAT_6_MUTANTS: readonly Mutant[] = [
     " && state.streams.vacated.isEmpty",
     "",
   ]),
-  mutant("F10", "the small state has a piece that older members lack", "stream/streams.ts", [
+  mutant("F10", "the metadata has a piece that older members lack", "stream/streams.ts", [
     "this.#counter > 0",
     "this.#counter >= 0",
   ]),

@@ -163,7 +163,7 @@ export const MUTANTS: readonly Mutant[] = [
     "    this.#samples.changing(session);\n    session.dueMs",
     "    session.dueMs",
   ]),
-  mutant("C5", "the small state is encoded in one turn", "state/items-sample.ts", [
+  mutant("C5", "the metadata is encoded in one turn", "state/items-sample.ts", [
     "bytes < sliceBytes;",
     "bytes < sliceBytes + Number.MAX_SAFE_INTEGER;",
   ]),

@@ -4,7 +4,7 @@ import { basename, dirname, join, resolve } from "node:path";
 import {
   SnapshotFileParser,
   Store,
-  hashSmallState,
+  hashMetadata,
   hashWhole,
   inspectSnapshot,
   installSnapshot,
@@ -277,7 +277,7 @@ async function verifyStores(
   onVerified: (storeCount: number) => void,
 ): Promise<string> {
   let verified = 0;
-  const expected = hashWhole(head, contentsHash, await hashSmallState(head.state, head.floor));
+  const expected = hashWhole(head, contentsHash, await hashMetadata(head.state, head.floor));
   for (const { dataDir, groupDir, writer } of openTargets) {
     if (writer === null) continue;
     const store = await Store.open(groupDir);

@@ -87,7 +87,7 @@ async function saveSnapshotIn(directory: string): Promise<string> {
   const pieces = [encodeAbout({ clusterId: "saved", node: "n1", version: "0.1.0", savedAt: "2026-01-02" })];
   const store = await Store.open(storeDir);
   try {
-    store.attachGroup({ smallState: () => [["backup", backupNote()]] });
+    store.attachGroup({ metadata: () => [["backup", backupNote()]] });
     const reader = await store.openSnapshot();
     for (let number = 0; ; number += 1) {
       const chunk = await reader.chunk(number);

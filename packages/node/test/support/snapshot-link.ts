@@ -98,7 +98,7 @@ export class SnapshotLink {
     const link = new SnapshotLink();
     link.#store = await Store.open(join(link.root, "source"));
     closeWithTest(link);
-    link.store.attachGroup({ smallState: () => new Map() });
+    link.store.attachGroup({ metadata: () => new Map() });
     await link.writeOnLeader(200);
     return link;
   }

@@ -7,8 +7,8 @@ import { nodeFileSystem } from "../disk/file-system.js";
 import { isUnreadable } from "../disk/level-failure.js";
 import type { FileSystem } from "../disk/file-system.js";
 import type { Position } from "../record/position.js";
-import { shortParts } from "./small-state.js";
-import type { SmallState } from "./small-state.js";
+import { shortParts } from "./metadata.js";
+import type { Metadata } from "./metadata.js";
 import { isCount } from "../tables/manifest.js";
 
 /**
@@ -34,7 +34,7 @@ export interface Checkpoint extends Position {
   readonly collected: number;
   /** Identifies the LevelDB directory, `store-<generation>`. */
   readonly generation: number;
-  readonly state: SmallState;
+  readonly state: Metadata;
   /** The revisions at or above the floor that have no change. Absent if there are none (S13). */
   readonly emptyRevisions?: readonly RevisionSpan[];
   /** Present if the store's changes may have stamps, including those after this checkpoint. */
@@ -139,7 +139,7 @@ async function replaceFile(
   await fileSystem.syncDirectory(directory);
 }
 
-/** Encodes a header line, a JSON line and the pieces of the small state, yielding to the event loop (C5). */
+/** Encodes a header line, a JSON line and the pieces of the metadata, yielding to the event loop (C5). */
 export async function encodeCheckpoint(
   checkpoint: Checkpoint,
   format = checkpoint.isStamped === true ? STAMPED_FORMAT : CHECKPOINT_FORMAT,

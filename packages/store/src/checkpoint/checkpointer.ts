@@ -4,8 +4,8 @@ import { asError, invariant } from "../bytes/errors.js";
 import type { FileSystem } from "../disk/file-system.js";
 import type { Position } from "../record/position.js";
 import type { Flusher } from "./flusher.js";
-import { collectState } from "./small-state.js";
-import type { SmallStateSlices } from "./small-state.js";
+import { collectState } from "./metadata.js";
+import type { MetadataSlices } from "./metadata.js";
 
 /** Resolves when this node's log is durable up to `index`. Rejects if that can no longer happen. */
 export type WhenDurable = (index: number) => Promise<void>;
@@ -18,7 +18,7 @@ export interface CheckpointSource {
   /** Returns the store's position. It is called between batches. */
   readonly sample: () => Omit<Checkpoint, "generation" | "state">;
   /** Returns the state other than keys. It is called in the same event-loop turn as `sample`, so the two agree. */
-  readonly state: () => SmallStateSlices;
+  readonly state: () => MetadataSlices;
   /** The revisions of the durable checkpoint and of the one being written. A crash may roll back to either. */
   readonly marks: { recorded: number; pending: number | null };
   readonly onFailure: (error: Error) => void;
@@ -26,7 +26,7 @@ export interface CheckpointSource {
 
 /**
  * Writes checkpoints, one at a time, without blocking writes (S2). A checkpoint takes four steps: sample the store's
- * position and small state, flush the data up to that position, wait until the log is durable up to it, and replace the
+ * position and metadata, flush the data up to that position, wait until the log is durable up to it, and replace the
  * file.
  */
 export class Checkpointer {
@@ -47,7 +47,7 @@ export class Checkpointer {
     return this.#recorded;
   }
 
-  /** Captures the current position and small state, for a checkpoint or a snapshot. */
+  /** Captures the current position and metadata, for a checkpoint or a snapshot. */
   async sample(): Promise<Checkpoint> {
     const { generation, sample, state } = this.#source;
     const position = sample();

@@ -7,8 +7,8 @@ import { attachedKey } from "../record/record-keys.js";
 import { expectMark } from "./lease-marks.js";
 import type { MarkSource } from "./lease-marks.js";
 import { aliveAt } from "./range.js";
-import { shortParts } from "../checkpoint/small-state.js";
-import type { SmallState } from "../checkpoint/small-state.js";
+import { shortParts } from "../checkpoint/metadata.js";
+import type { Metadata } from "../checkpoint/metadata.js";
 import type { Version } from "../record/version.js";
 
 const METADATA_BYTES = 40;
@@ -108,10 +108,10 @@ function seemsToLackMark({ database }: MarkSource, { lease }: Version, key: Buff
 }
 
 /**
- * Returns the hex SHA-256 of the compaction floor (8 bytes, little-endian) and the small state. The pieces of the state
+ * Returns the hex SHA-256 of the compaction floor (8 bytes, little-endian) and the metadata. The pieces of the state
  * are hashed in name order. Each contributes its name length and data length (4 bytes each), its name and its data.
  */
-export async function hashSmallState(state: SmallState, floor: number): Promise<string> {
+export async function hashMetadata(state: Metadata, floor: number): Promise<string> {
   const hash = createHash("sha256");
   const floorBytes = Buffer.alloc(8);
   writeSafeInteger(floorBytes, floor, 0);

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { closeSync, createReadStream, fstatSync, openSync, readSync } from "node:fs";
 import { partitionPoint } from "raft-ts/internal/search";
-import { addKey, hashSmallState, hashWhole } from "../read/contents-hash.js";
+import { addKey, hashMetadata, hashWhole } from "../read/contents-hash.js";
 import { invariant } from "../bytes/errors.js";
 import { decodeRecord } from "../record/record.js";
 import { ATTACHED, CHANGE, userKeyOf, keyOfLatest, revisionOfChange } from "../record/record-keys.js";
@@ -99,7 +99,7 @@ async function summary(
     attached,
     state: Object.fromEntries([...state].map(([name, value]) => [name, value.length])),
     hash,
-    stateHash: hashWhole({ index, revision }, hash, await hashSmallState(state, floor)),
+    stateHash: hashWhole({ index, revision }, hash, await hashMetadata(state, floor)),
     digest: digest.toString("hex"),
   };
 }

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { SNAPSHOT_HEAD_FORMAT, encodeCheckpoint } from "../checkpoint/checkpoint-file.js";
 import { asError, invariant } from "../bytes/errors.js";
-import type { SmallState } from "../checkpoint/small-state.js";
+import type { Metadata } from "../checkpoint/metadata.js";
 import type { Position } from "../record/position.js";
 import { CHUNK_BYTES_TARGET, encodeChunk } from "./snapshot-chunk.js";
 import { SnapshotRecords } from "./snapshot-records.js";
@@ -15,7 +15,7 @@ export interface SnapshotReaderOptions {
    */
   readonly position: Position & { readonly collected: number };
   /** The state other than keys, such as leases and sessions, at `position`. */
-  readonly state: Promise<SmallState>;
+  readonly state: Promise<Metadata>;
   readonly onClosed: () => void;
   /** Called when a chunk cannot be produced. Returns the error to throw. */
   readonly onError: (error: unknown) => unknown;

@@ -217,8 +217,8 @@ describe("Store.checkpoint", () => {
     expect(disk.steps).to.deep.equal(["sync 1", "open store-1", "sync store-1", "batch sync: false"]);
   });
 
-  // The "small state" is what the group saves with a checkpoint. Here it is the applied index, named "index".
-  it("S3: records the small state at which it started, and the next open restores that state", async () => {
+  // The metadata is what the group saves with a checkpoint. Here it is the applied index, named "index".
+  it("S3: records the metadata at which it started, and the next open restores that state", async () => {
     await store.close();
     store = await openWithGroup(join(directory, "fresh"));
     await applyTo(store, operations, 1);

@@ -416,7 +416,7 @@ export const MUTANTS: readonly Mutant[] = [
     "    this.parts.latest.release();\n",
     "",
   ]),
-  mutant("S2", "the small state of a checkpoint is of a later moment", "checkpoint/checkpointer.ts", [
+  mutant("S2", "the metadata of a checkpoint is of a later moment", "checkpoint/checkpointer.ts", [
     "        return this.#orFail(() => this.sample());",
     "        return this.#orFail(() => new Promise((done) => setImmediate(done)).then(() => this.sample())).then((later) => ({ ...later, ...position }));",
   ]),

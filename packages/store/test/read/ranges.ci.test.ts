@@ -375,7 +375,7 @@ describe("Store's range reads, leases and change listener", () => {
     expect(await hashAt200WhileApplying(restarted)).to.deep.equal(hashes);
     await restarted.close();
 
-    // A no-op entry changes only the small state, which in these tests is the applied index.
+    // A no-op entry changes only the metadata, which in these tests is the applied index.
     const store = await openWithGroup(directory);
     expect(operations[151], "the entry that the no-op replaces").to.not.equal(undefined);
     await applyTo(store, operations, 151);

@@ -206,7 +206,7 @@ describe("A snapshot stream (S10)", () => {
     });
   });
 
-  it("carries the small state in bounded chunks, and works for an empty store", async () => {
+  it("carries the metadata in bounded chunks, and works for an empty store", async () => {
     const root = await makeDirectory();
     const source = await Store.open(join(root, "source"));
     const empty = await chunksOf(await source.openSnapshot());

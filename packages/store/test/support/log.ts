@@ -163,7 +163,7 @@ export async function applyInSplits(
   }
 }
 
-/** Opens a store and attaches a stub group, whose small state is the applied index under the name `index`. */
+/** Opens a store and attaches a stub group, whose metadata is the applied index under the name `index`. */
 export async function openWithGroup(
   directory: string,
   options?: Partial<StoreOptions>,
@@ -172,7 +172,7 @@ export async function openWithGroup(
 ): Promise<Store> {
   const store = await Store.open(directory, { inlineValueBytesMax: TEST_INLINE_BYTES_MAX, ...options }, disk);
   store.attachGroup({
-    smallState: () => new Map([["index", Buffer.from(`${store.applied.index}`)]]),
+    metadata: () => new Map([["index", Buffer.from(`${store.applied.index}`)]]),
     ...group,
   });
   return store;

@@ -37,7 +37,7 @@ for (const mode of MODES) {
     const store = await Store.open(join(dir, mode, kind), { mode });
     // Write the keys that the deletes will remove. This one direct write is part of every expected count.
     await store.applyMutations(numbers.map((n) => ({ kind: "put", key: keyOf(n), value: VALUE })));
-    if (kind.endsWith("Raft")) store.attachGroup({ smallState: () => new Map() });
+    if (kind.endsWith("Raft")) store.attachGroup({ metadata: () => new Map() });
     for (const number of numbers) await call(store, kind, number);
     await store.close();
   }

@@ -41,7 +41,7 @@ const THRESHOLDS: readonly (readonly [file: string, name: string, ...small: numb
   ["store/src/checkpoint/return-to-checkpoint.ts", "CHANGES_PER_BATCH", 16, 64],
   ["store/src/checkpoint/return-to-checkpoint.ts", "LOOK_UPS_PER_TURN", 2],
   ["store/src/checkpoint/return-to-checkpoint.ts", "RECORDS_PER_READ", 1, 8],
-  ["store/src/checkpoint/small-state.ts", "BYTES_PER_TURN", 64],
+  ["store/src/checkpoint/metadata.ts", "BYTES_PER_TURN", 64],
   ["store/src/mutation-batch.ts", "NOTED_CHANGES_MAX", 4],
   ["store/src/read/past.ts", "CHANGES_PER_READ", 2],
   ["store/src/read/past.ts", "PAGE_KEYS", 3, 8],

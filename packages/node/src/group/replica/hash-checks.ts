@@ -2,7 +2,7 @@ import type { HashPoint } from "@raftkv/fsm";
 import { encodeStateHash } from "@raftkv/protocol/peer";
 import type { PackedFrame } from "@raftkv/protocol";
 import type { StateHashMessage } from "@raftkv/protocol/peer";
-import { EVERY_KEY, collectState, hashSmallState, hashWhole } from "@raftkv/store";
+import { EVERY_KEY, collectState, hashMetadata, hashWhole } from "@raftkv/store";
 import type { KeysPart, Store } from "@raftkv/store";
 import { logIndex } from "raft-ts";
 import type { Configuration, GroupId, LogIndex, ServerId } from "raft-ts";
@@ -343,5 +343,5 @@ function differingAlarm(names: readonly string[]): string | null {
 }
 
 function hashedState({ floor, state }: HashPoint): Promise<string> {
-  return collectState(state()).then((pieces) => hashSmallState(pieces, floor));
+  return collectState(state()).then((pieces) => hashMetadata(pieces, floor));
 }

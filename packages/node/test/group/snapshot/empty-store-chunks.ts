@@ -6,7 +6,7 @@ import { Store } from "@raftkv/store";
 export async function chunksOfEmptyStore(): Promise<Buffer[]> {
   const directory = temporaryDirectory();
   const store = await Store.open(directory);
-  store.attachGroup({ smallState: () => new Map() });
+  store.attachGroup({ metadata: () => new Map() });
   const reader = await store.openSnapshot();
   const chunks: Buffer[] = [];
   for (let chunk = await reader.chunk(0); chunk !== null; chunk = await reader.chunk(chunks.length))

@@ -19,7 +19,7 @@ async function senderWithThreeStreams() {
   const root = temporaryDirectory();
   closeWithTest({ close: () => rmSync(root, { recursive: true, force: true }) });
   const store = closeWithTest(await Store.open(root));
-  store.attachGroup({ smallState: () => new Map() });
+  store.attachGroup({ metadata: () => new Map() });
   const reports: string[] = [];
   const closedIndexes: number[] = [];
   const streamIds = new Map<string, number>();

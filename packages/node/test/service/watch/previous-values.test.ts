@@ -18,7 +18,7 @@ interface Scene {
 /** Deletes 16 MiB under watches that read at once. Returns their keys, and the most that one turn has sent. */
 async function watchedDeletion(names: readonly string[], { isLive, watchCount }: Scene) {
   const store = closeWithTest(await Store.open(testDirectory()));
-  store.attachGroup({ smallState: () => new Map() });
+  store.attachGroup({ metadata: () => new Map() });
   const watches = new Watches({
     unsentBytesMax: MIB,
     progressMs: 1_000,

@@ -15,7 +15,7 @@ const HOUR_MS = 3_600_000;
 /** A watch's client is full while the revisions 1 to 3 are written and compacted, all in one batch. */
 async function blockedAndCompacted() {
   const store = closeWithTest(await Store.open(testDirectory()));
-  store.attachGroup({ smallState: () => new Map() });
+  store.attachGroup({ metadata: () => new Map() });
   const watches = new Watches({
     unsentBytesMax: 10,
     progressMs: HOUR_MS,

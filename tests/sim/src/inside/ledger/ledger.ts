@@ -3,12 +3,12 @@ import type { Catalog, Command, CommandResult } from "@raftkv/fsm";
 import { Model, trimPointOf } from "@raftkv/kit/model";
 import type { ModelChange, ModelKeys, ModelQuota, ModelStreams } from "@raftkv/kit/model";
 import type { Machine, World } from "@raftkv/kit/sim";
-import type { SmallStateSlices, Store } from "@raftkv/store";
+import type { MetadataSlices, Store } from "@raftkv/store";
 import { agrees, shown } from "./agrees.js";
-import type { Application, Replica, SmallState, Written } from "./probe.js";
+import type { Application, Replica, Metadata, Written } from "./probe.js";
 import { Stamps } from "./stamps.js";
 
-/** Encoding the small state is too slow for every entry, so the replicas are compared at every such index. */
+/** Encoding the metadata is too slow for every entry, so the replicas are compared at every such index. */
 const COMPARED_EVERY = 32;
 const TRACE_FORMAT = 10;
 
@@ -49,7 +49,7 @@ export class Ledger {
   /** The latest replica of each process. */
   readonly #replicas = new WeakMap<object, Replica>();
   readonly #world: World;
-  /** The pieces of the small state at some indexes, as the first replica had them. */
+  /** The pieces of the metadata at some indexes, as the first replica had them. */
   readonly #states = new Map<number, ReadonlyMap<string, string>>();
 
   constructor(world: World) {
@@ -75,8 +75,8 @@ export class Ledger {
     this.#compareState("after opening its store", index, state.encode(Infinity));
   }
 
-  /** A checkpoint or snapshot takes several turns to encode the small state, but must show it as it was at first (S5). */
-  sampled(store: Store, state: SmallState, slices: SmallStateSlices): SmallStateSlices {
+  /** A checkpoint or snapshot takes several turns to encode the metadata, but must show it as it was at first (S5). */
+  sampled(store: Store, state: Metadata, slices: MetadataSlices): MetadataSlices {
     const { index } = store.applied;
     this.#compareState("at the start of a checkpoint or snapshot", index, state.encode(Infinity));
     return this.#comparedAtEnd(index, slices);
@@ -184,7 +184,7 @@ export class Ledger {
   #comparePosition(
     when: string,
     store: Store,
-    state: SmallState,
+    state: Metadata,
     { elapsedMs, floor, keys, quotas, revision }: Step,
   ): void {
     const expected = { revision, floor, keys: keys.all().length, elapsedMs, quotas };
@@ -198,7 +198,7 @@ export class Ledger {
     if (!agrees(expected, actual)) this.#differs(when, "the position", expected, actual);
   }
 
-  *#comparedAtEnd(index: number, slices: SmallStateSlices): SmallStateSlices {
+  *#comparedAtEnd(index: number, slices: MetadataSlices): MetadataSlices {
     const all = [];
     for (const slice of slices) {
       all.push(slice);
@@ -207,7 +207,7 @@ export class Ledger {
     this.#compareState("in a checkpoint or snapshot", index, all);
   }
 
-  #compareState(when: string, index: number, slices: SmallStateSlices): void {
+  #compareState(when: string, index: number, slices: MetadataSlices): void {
     const pieces = new Map<string, string>();
     for (const [name, bytes] of slices)
       pieces.set(name, (pieces.get(name) ?? "") + Buffer.from(bytes).toString("hex"));

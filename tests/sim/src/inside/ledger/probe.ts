@@ -2,26 +2,26 @@
 import type { Command, CommandResult, CommittedEntry, Refused, StateMachine, UsersView } from "@raftkv/fsm";
 import { runningWorld } from "@raftkv/kit/sim";
 import type { World } from "@raftkv/kit/sim";
-import type { MutationBatch, PlacedPut, SmallStateSlices, Store } from "@raftkv/store";
+import type { MutationBatch, PlacedPut, MetadataSlices, Store } from "@raftkv/store";
 import type { Ledger } from "./ledger.js";
 
-export interface SmallState {
+export interface Metadata {
   readonly elapsedMs: number;
   readonly users: UsersView;
   readonly sharing: StateMachine["sharing"];
-  encode(sliceBytes: number): SmallStateSlices;
+  encode(sliceBytes: number): MetadataSlices;
 }
 
 export interface Replica {
   readonly past: StateMachine["past"];
-  readonly state: SmallState;
+  readonly state: Metadata;
   readonly store: Store;
 }
 
 /** An entry that a replica has just applied. */
 export interface Application {
   readonly store: Store;
-  readonly state: SmallState;
+  readonly state: Metadata;
   readonly batch: MutationBatch;
   readonly entry: CommittedEntry;
   readonly command: Command | null;
@@ -52,8 +52,8 @@ function ledger(): Ledger {
 export function attach(replica: Replica, group: Parameters<Store["attachGroup"]>[0]): void {
   const { state, store } = replica;
   ledger().opened(replica);
-  const smallState = (): SmallStateSlices => ledger().sampled(store, state, group.smallState());
-  store.attachGroup({ ...group, smallState });
+  const metadata = (): MetadataSlices => ledger().sampled(store, state, group.metadata());
+  store.attachGroup({ ...group, metadata });
 }
 
 export function changed(

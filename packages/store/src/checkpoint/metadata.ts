@@ -1,19 +1,19 @@
 import { nextTurn } from "@raftkv/base/timers";
 
 /** Named, opaque pieces of state that are small enough to be written in full with every checkpoint. */
-export type SmallState = ReadonlyMap<string, Uint8Array>;
+export type Metadata = ReadonlyMap<string, Uint8Array>;
 
 /**
  * A point-in-time copy of the state other than keys, such as leases and sessions. The state consists of named pieces.
  * Each piece is produced as consecutive slices, so that no single step blocks the event loop for long (C5).
  */
-export type SmallStateSlices = Iterable<readonly [name: string, bytes: Uint8Array]>;
+export type MetadataSlices = Iterable<readonly [name: string, bytes: Uint8Array]>;
 
 /** Copying or hashing this many bytes blocks the event loop for a few milliseconds at most (C5). */
 const BYTES_PER_TURN = 1024 * 1024;
 
 /** Reads all slices, one per event-loop turn. The first slice is read synchronously. */
-export async function collectState(slices: SmallStateSlices): Promise<SmallState> {
+export async function collectState(slices: MetadataSlices): Promise<Metadata> {
   const pieces = new Map<string, Uint8Array[]>();
   for (const [name, bytes] of slices) {
     const before = pieces.get(name);

@@ -1,10 +1,10 @@
-// The small state is the replicated state other than keys. A checkpoint stores it as named pieces, each of which is
+// The metadata is the replicated state other than keys. A checkpoint stores it as named pieces, each of which is
 // encoded in slices so that entries can be applied in between.
 
 import { expect } from "chai";
 import { seed } from "@raftkv/kit";
 import type { CommandResult } from "@raftkv/fsm";
-import { LOG_FORMAT, NewerFormatError, SmallStateFormatError } from "@raftkv/fsm";
+import { LOG_FORMAT, NewerFormatError, MetadataFormatError } from "@raftkv/fsm";
 import { array, assert, boolean, constantFrom, nat, property, record } from "fast-check";
 import { ByteReader } from "../dist/bytes/byte-reader.js";
 import { written } from "../dist/bytes/byte-writer.js";
@@ -60,7 +60,7 @@ const RESULTS: CommandResult[] = [
 const encoded = (results: KeptResults): Uint8Array => written((writer) => results.write(writer));
 
 function roundTripped(results: KeptResults): KeptResults {
-  const reader = new ByteReader((message) => new SmallStateFormatError(message));
+  const reader = new ByteReader((message) => new MetadataFormatError(message));
   reader.open(encoded(results));
   const decoded = new KeptResults();
   decoded.read(reader);
@@ -239,7 +239,7 @@ describe("MachineState (F3)", () => {
       const tooLong = Uint8Array.of(...piece, 0);
       for (const damaged of [truncated, tooLong, ofFormat(1), new Uint8Array()]) {
         expect(() => decodeWith(damaged))
-          .to.throw(SmallStateFormatError, `the piece ${name}`)
+          .to.throw(MetadataFormatError, `the piece ${name}`)
           .with.property("code", "BAD_SMALL_STATE");
       }
       expect(() => decodeWith(ofFormat(3)))

@@ -1,18 +1,18 @@
 import { ByteReader } from "../bytes/byte-reader.js";
 import { written } from "../bytes/byte-writer.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
-import { NewerFormatError, SmallStateFormatError } from "../errors.js";
+import { NewerFormatError, MetadataFormatError } from "../errors.js";
 
 /** The format version of the named pieces that store `MachineState` (F3). See docs/internals/command-format.md. */
-const SMALL_STATE_FORMAT = 2;
+const METADATA_FORMAT = 2;
 
 export function pieceHead(): Uint8Array {
-  return Uint8Array.of(SMALL_STATE_FORMAT);
+  return Uint8Array.of(METADATA_FORMAT);
 }
 
 export function encodePiece(write: (writer: ByteWriter) => void): Uint8Array {
   return written((writer) => {
-    writer.byte(SMALL_STATE_FORMAT);
+    writer.byte(METADATA_FORMAT);
     write(writer);
   });
 }
@@ -24,13 +24,12 @@ export function decodePiece(
   read: (reader: ByteReader) => void,
 ): void {
   if (bytes === null) return;
-  const reader = new ByteReader((message) => new SmallStateFormatError(`the piece ${name}: ${message}`));
+  const reader = new ByteReader((message) => new MetadataFormatError(`the piece ${name}: ${message}`));
   reader.open(bytes);
   const format = reader.byte();
-  if (format > SMALL_STATE_FORMAT)
-    throw new NewerFormatError(`the piece ${name}`, { format, known: SMALL_STATE_FORMAT });
-  if (format !== SMALL_STATE_FORMAT)
-    reader.fail(`format ${format}, this version reads ${SMALL_STATE_FORMAT}`);
+  if (format > METADATA_FORMAT)
+    throw new NewerFormatError(`the piece ${name}`, { format, known: METADATA_FORMAT });
+  if (format !== METADATA_FORMAT) reader.fail(`format ${format}, this version reads ${METADATA_FORMAT}`);
   read(reader);
   reader.end();
 }
