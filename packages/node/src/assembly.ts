@@ -113,7 +113,7 @@ export function assemble(
       if (serving()?.group.leads === false) ticker()?.wake();
       serving()?.group.step({ kind: "connectionLost", peer });
     },
-    onCopyChanged: () => (condition.calls === "elsewhere" ? frontend.address.disconnect() : undefined),
+    onCloneChanged: () => (condition.calls === "elsewhere" ? frontend.address.disconnect() : undefined),
     onSpaceReport: () => clusterSpace.count(serving()?.group),
     onFitnessReport: (peer, fitness) => preferredLeader.heard(peer, fitness),
     onUnreachable: (peer) => serving()?.group.step({ kind: "unreachable", peer }),
@@ -126,7 +126,7 @@ export function assemble(
     ...callbacks,
     options,
     formation,
-    whyCopy: () => transport.whyCopy,
+    whyClone: () => transport.whyClone,
     missingFile: () => missingFile(options.dataDir, log),
     forAnybody: (report) => authority.forAnybody(report),
     linkTo: (name) => transport.linkTo(name),

@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { checkedJson, parseCheckedJson } from "./checked-json.js";
 import { replaceFileDurably, syncDirectory } from "./durable-file.js";
-import { OlderCopyError } from "./older-copy.js";
+import { StaleDiskError } from "./stale-disk.js";
 import { readRecovered, RecoveredError } from "./recovered-file.js";
 import { DataDirectoryError } from "../base/errors.js";
 import { whyNotFound } from "../settings/founding.js";
@@ -58,7 +58,7 @@ function checkRecord(record: NodeRecord, options: NodeOptions): void {
     throw new ConfigurationError("--cluster-id", wantedClusterId, allowed);
   }
   if (record.unfinished) throw unfinishedError(dataDir);
-  if (record.olderCopy !== undefined) throw new OlderCopyError(dataDir, record, record.olderCopy);
+  if (record.olderCopy !== undefined) throw new StaleDiskError(dataDir, record, record.olderCopy);
   if (options.witness && !isWitness(record))
     throw new ConfigurationError("--witness", "true", `left out: ${dataDir} holds a member with data`);
 }

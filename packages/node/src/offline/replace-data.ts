@@ -10,7 +10,7 @@ import { createDirectory, openRecordOf, recordPath } from "../data-dir/identity.
 import { demandMounted } from "../data-dir/mount-marker.js";
 import { BEFORE_RESTORE, moveContents } from "../data-dir/move-aside.js";
 import type { NodeRecord } from "../data-dir/node-record.js";
-import { COPY_FILE } from "../data-dir/copy-file.js";
+import { CLONE_FILE } from "../data-dir/clone-file.js";
 import { RECOVERED_FILE } from "../data-dir/recovered-file.js";
 import { hasOrigin, restoringOf, stagedOf } from "../data-dir/restored.js";
 import { requireWritable } from "../data-dir/writable-directory.js";
@@ -29,7 +29,7 @@ export const NODE_FILES = [
   "quarantine.json",
   "root-reset.json",
   RECOVERED_FILE,
-  COPY_FILE,
+  CLONE_FILE,
 ];
 
 /**

@@ -1,33 +1,33 @@
 // Decides from a peer's handshake (its *hello*) whether it counts as the member that it claims to be, or was started from
 // a copy of that member's disk (R27, R41). The functions are pure, and `PeerAdmission` acts on their verdicts.
 //
-// A copy of a member's disk has that member's server id, so each process, or *run*, also draws a run id. A member's
+// A copy of a member's disk has that member's server id, so each process, or *incarnation*, also draws a run id. A member's
 // *recorded address* is the one in the cluster's configuration. Its *watermark* is the term and log index that the
 // others know it to have synced, and every handshake repeats it.
 //
 // - A *clone* calls while its member answers at the recorded address. It is refused, and its hello changes nothing.
 //   Once the member has echoed the clone's run id, both are proven to have lived at once, and the clone is told that it
-//   is a copy. The old machine of a moved member is a clone too.
+//   is a clone. The old machine of a moved member is a clone too.
 // - A member that *restarts after a power loss* looks like a clone until its old connection has ended. No echo comes,
-//   so it is never told that it is a copy.
-// - A *moved member* is admitted from any address while no other run is connected. So is a clone that first calls then.
-//   It stays while it answers. Otherwise the run at the recorded address takes its place, even if that was a copy.
-// - An *older copy* is below its watermark. It stops for good when a member's handshake shows that.
+//   so it is never told that it is a clone.
+// - A *moved member* is admitted from any address while no other incarnation is connected. So is a clone that first calls then.
+//   It stays while it answers. Otherwise the incarnation at the recorded address takes its place, even if that was a clone.
+// - A stale disk is below its watermark. It stops for good when a member's handshake shows that.
 import type { PeerIdentity } from "@raftkv/protocol/peer";
 
 /** What this node takes itself for. Only a member takes part in Raft, and serves clients. */
-export type Role = "member" | "copy" | "calledCopy";
-export type RoleEvent = "toldCopy" | "called" | "callersGone" | "welcomed";
+export type Role = "member" | "clone" | "calledClone";
+export type RoleEvent = "toldClone" | "called" | "callersGone" | "welcomed";
 
 /** The role that follows each event. An event that a role does not list changes nothing. */
 const NEXT_ROLE: Readonly<Record<Role, Partial<Record<RoleEvent, Role>>>> = {
-  // A member becomes a copy only when told so by another member that it has dialled at the recorded address.
-  member: { toldCopy: "copy" },
-  // A copy dials nobody, also after a restart, so it can neither stop a member nor form a cluster with other copies.
-  copy: { called: "calledCopy" },
-  // A copy that a member has dialled may have the recorded address by now, so it asks all members. It is welcomed
-  // once all were tried, one has admitted it, and none refuses it in favour of another run.
-  calledCopy: { welcomed: "member", callersGone: "copy" },
+  // A member becomes a clone only when told so by another member that it has dialled at the recorded address.
+  member: { toldClone: "clone" },
+  // A clone dials nobody, also after a restart, so it can neither stop a member nor form a cluster with other clones.
+  clone: { called: "calledClone" },
+  // A clone that a member has dialled may have the recorded address by now, so it asks all members. It is welcomed
+  // once all were tried, one has admitted it, and none refuses it in favour of another incarnation.
+  calledClone: { welcomed: "member", callersGone: "clone" },
 };
 
 export function nextRole(role: Role, event: RoleEvent): Role {
@@ -35,56 +35,58 @@ export function nextRole(role: Role, event: RoleEvent): Role {
 }
 
 /** Identifies a process. The cluster id is left out, because a founder's handshake may not have had one yet. */
-export type Run = Pick<PeerIdentity, "serverId" | "runId" | "advertisePeer">;
+export type Incarnation = Pick<PeerIdentity, "serverId" | "runId" | "advertisePeer">;
 
 /** Where this node's own control lane has found the member whose server id a hello gives. */
 export type Presence =
-  | { readonly state: "atRecordedAddress" | "elsewhere"; readonly run: Run }
+  | { readonly state: "atRecordedAddress" | "elsewhere"; readonly incarnation: Incarnation }
   | { readonly state: "outOfReach" | "notAMember" };
 
 /** The facts about a hello, or about the welcome with which a peer has answered this node's own. */
 export interface Hello {
-  readonly run: Run;
+  readonly incarnation: Incarnation;
   /** Whether it is the answer to this node's control lane at the member's recorded address. */
   readonly isFromRecordedAddress: boolean;
   /** Whether it comes from a command such as `recover`, which only asks. */
   readonly isCliProbe: boolean;
-  /** Whether the member has echoed this run's id, and the run has not answered at the recorded address since. */
-  readonly isProvenCopy: boolean;
+  /** Whether the member has echoed this incarnation's id, and the incarnation has not answered at the recorded address since. */
+  readonly isProvenClone: boolean;
   readonly isBelowItsWatermark: boolean;
   /** Whether it says that this node is below its own watermark, or was removed. */
   readonly wouldStopThisNode: boolean;
 }
 
 export type Verdict =
-  /** The run counts as the member if `Formation` accepts its cluster and name. What it says may stop this node. */
+  /** The incarnation counts as the member if `Formation` accepts its cluster and name. What it says may stop this node. */
   | "believe"
   /** The hello is refused, and judged again after a dial of the recorded address. No Raft message counts meanwhile. */
   | "defer"
   /** The caller gets this node's identity and watermarks, but nothing that it says counts. */
   | "answerOnly"
-  /** The run is refused. Its member is asked to echo the run's id, or is dialled in case the run answers there. */
+  /** The incarnation is refused. Its member is asked to echo the incarnation's id, or is dialled in case the incarnation answers there. */
   | "refuse"
-  /** The run is refused, and is told that it is a copy. */
-  | "refuseAsCopy";
+  /** The incarnation is refused, and is told that it is a clone. */
+  | "refuseAsClone";
 
 export function judge(role: Role, member: Presence, hello: Hello): Verdict {
   if (member.state === "notAMember" || hello.isFromRecordedAddress) return "believe";
-  if ("run" in member ? isOtherRun(hello.run, member.run) : hello.isProvenCopy)
-    return judgeOtherRun(member, hello);
+  if (
+    "incarnation" in member ? isOtherIncarnation(hello.incarnation, member.incarnation) : hello.isProvenClone
+  )
+    return judgeOther(member, hello);
   // A member defers a hello that would stop it, since the caller may be a clone that was quicker than the real one.
   return hello.wouldStopThisNode && member.state === "outOfReach" && role === "member" ? "defer" : "believe";
 }
 
-function judgeOtherRun(member: Presence, hello: Hello): Verdict {
+function judgeOther(member: Presence, hello: Hello): Verdict {
   if (hello.isCliProbe) return "answerOnly";
-  if (member.state === "atRecordedAddress") return hello.isProvenCopy ? "refuseAsCopy" : "refuse";
-  // This run cannot be told that it is a copy. If its data is outdated, the watermark in the answer stops it.
+  if (member.state === "atRecordedAddress") return hello.isProvenClone ? "refuseAsClone" : "refuse";
+  // This incarnation cannot be told that it is a clone. If its data is outdated, the watermark in the answer stops it.
   return hello.isBelowItsWatermark ? "answerOnly" : "refuse";
 }
 
 /** Returns whether two processes claim one server id. Commands have no run id, and differ only by address. */
-export function isOtherRun(one: Run, other: Run): boolean {
+export function isOtherIncarnation(one: Incarnation, other: Incarnation): boolean {
   const isSameServer = one.serverId === other.serverId;
   return isSameServer && (one.runId !== other.runId || one.advertisePeer !== other.advertisePeer);
 }

@@ -321,7 +321,7 @@ export class LaneConnection {
   }
 
   #refused(socket: WebSocket, message: string, cause: Reason["cause"] = null): void {
-    // Only a refusal in favour of another run is retried soon, because a copy serves clients until it is told (R41).
+    // Only a refusal in favour of another incarnation is retried soon, because a clone serves clients until it is told (R41).
     if (cause !== "otherRun") this.#retryMs = RETRY_MS_MAX;
     this.#wasRefused = true;
     this.wasReached = true;

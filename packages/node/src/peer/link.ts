@@ -8,8 +8,8 @@ import type { MemberRecord } from "../data-dir/node-record.js";
 import { formatHostPort } from "../settings/host-port.js";
 import { ForwardLane } from "./forward-lane.js";
 import type { PeerRefusal } from "./formation/peer-refusals.js";
-import { isOtherRun } from "./judge.js";
-import type { Role, Run } from "./judge.js";
+import { isOtherIncarnation } from "./judge.js";
+import type { Role, Incarnation } from "./judge.js";
 import { MemberLane } from "./member-lane.js";
 import type { Dialling } from "./member-lane.js";
 import type { Greeting } from "./non-member-probe.js";
@@ -59,10 +59,10 @@ export class Link {
     const { admission, formation, options } = this.#options;
     const member = formation.members.find(({ name }) => name === this.name);
     if (member === undefined || !formation.formed) return;
-    const { isUntried, prefersOtherRun } = this.lanes.control;
+    const { isUntried, prefersOther } = this.lanes.control;
     const listed = options.initialCluster.map(formatHostPort);
-    // None is dialled if the member has refused us, and so has not moved, or if we are a copy, which might find others.
-    const known = prefersOtherRun || admission.standing.role !== "member" ? [] : formation.elsewhere(member);
+    // None is dialled if the member has refused us, and so has not moved, or if we are a clone, which might find others.
+    const known = prefersOther || admission.standing.role !== "member" ? [] : formation.elsewhere(member);
     for (const lane of LANES)
       this.lanes[lane].alsoAt(known.filter((one) => !isUntried || listed.includes(one)));
   }
@@ -104,12 +104,13 @@ export class Link {
   }
 
   /** Redials the lanes that lead to another process than the control lane, and warns if the member has moved. */
-  #found(run: Run, address: string): void {
+  #found(incarnation: Incarnation, address: string): void {
     const { address: configured, name } = this;
     this.#dialSettled();
     this.forward.found(address);
     for (const lane of Object.values(this.lanes))
-      if ("run" in lane.presence && isOtherRun(lane.presence.run, run)) lane.redial();
+      if ("incarnation" in lane.presence && isOtherIncarnation(lane.presence.incarnation, incarnation))
+        lane.redial();
     if (configured === address) return;
     this.#options.logger.warn(
       { peer: name, address, configured },

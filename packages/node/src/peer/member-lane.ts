@@ -43,15 +43,18 @@ export class MemberLane {
   }
 
   get presence(): Presence {
-    const run = this.#lastWelcome;
-    if (this.#serving === null || run === null) return { state: "outOfReach" };
-    return { state: this.#serving.address === this.#address ? "atRecordedAddress" : "elsewhere", run };
+    const incarnation = this.#lastWelcome;
+    if (this.#serving === null || incarnation === null) return { state: "outOfReach" };
+    return {
+      state: this.#serving.address === this.#address ? "atRecordedAddress" : "elsewhere",
+      incarnation,
+    };
   }
 
-  /** Whether the member has refused this run in favour of another, as it does for a moment after a power loss here. */
-  get prefersOtherRun(): boolean {
+  /** Whether the member has refused this incarnation in favour of another, as it does for a moment after a power loss here. */
+  get prefersOther(): boolean {
     const cause = this.#connections.get(this.#address)?.lastCause;
-    return cause === "otherRun" || cause === "copy";
+    return cause === "otherRun" || cause === "clone";
   }
 
   /** Whether the very first attempt has yet to succeed or fail. */

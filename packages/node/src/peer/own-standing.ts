@@ -2,11 +2,11 @@
 //
 // A node that was started from a copy of a running member's disk learns that from a refusal. It has one of three roles:
 // - A "member" takes part in Raft.
-// - A "copy" was told that it is one, and dials nobody.
-// - A "calledCopy" is a copy that a member has dialled. It asks all members whether it may be the member again.
+// - A "clone" was told that it is one, and dials nobody.
+// - A "calledClone" is a clone that a member has dialled. It asks all members whether it may be the member again.
 import { randomBytes } from "node:crypto";
-import { copyAdvice, forgetCopy, readCopy, saveCopy } from "../data-dir/copy-file.js";
-import { OlderCopyError } from "../data-dir/older-copy.js";
+import { cloneAdvice, forgetClone, readClone, saveClone } from "../data-dir/clone-file.js";
+import { StaleDiskError } from "../data-dir/stale-disk.js";
 import { RecoveredError, saveRecovered } from "../data-dir/recovered-file.js";
 import { formatHostPort } from "../settings/host-port.js";
 import { foreignWarning } from "./formation/foreign-members.js";
@@ -24,28 +24,28 @@ export interface OwnStandingOptions extends TransportOptions {
 }
 
 export class OwnStanding {
-  /** It identifies this process. A known copy keeps its id across restarts. */
+  /** It identifies this process. A known clone keeps its id across restarts. */
   readonly runId: string;
   readonly #options: OwnStandingOptions;
-  readonly #copyAdvice: string;
+  readonly #cloneAdvice: string;
   #role: Role;
 
   constructor(options: OwnStandingOptions) {
     this.#options = options;
     const { options: settings } = options;
     const { advertisePeer, dataDir, name } = settings;
-    const copyRunId = readCopy(dataDir, options.formation.record);
-    this.runId = copyRunId ?? randomBytes(RUN_ID_DIGITS / 2).toString("hex");
-    this.#role = copyRunId === null ? "member" : "copy";
-    this.#copyAdvice = copyAdvice(dataDir, name, formatHostPort(advertisePeer));
+    const cloneRunId = readClone(dataDir, options.formation.record);
+    this.runId = cloneRunId ?? randomBytes(RUN_ID_DIGITS / 2).toString("hex");
+    this.#role = cloneRunId === null ? "member" : "clone";
+    this.#cloneAdvice = cloneAdvice(dataDir, name, formatHostPort(advertisePeer));
   }
 
   get role(): Role {
     return this.#role;
   }
 
-  get whyCopy(): string | null {
-    return this.#role === "member" ? null : this.#copyAdvice;
+  get whyClone(): string | null {
+    return this.#role === "member" ? null : this.#cloneAdvice;
   }
 
   /** Acts on the refusal that a member has given at `address`. */
@@ -54,10 +54,10 @@ export class OwnStanding {
     this.#options.formation.refusals.refusedBy(name, reason);
     this.reportOtherCluster(name, recorded, reason.otherClusterId);
     if (reason.code === "REMOVED") this.#options.onRemoved();
-    if (reason.cause === "copy" && address === recorded) this.changeRole("toldCopy");
+    if (reason.cause === "clone" && address === recorded) this.changeRole("toldClone");
   }
 
-  /** Reports a node that runs in another cluster than this one (R33). */
+  /** Reports a node that incarnations in another cluster than this one (R33). */
   reportOtherCluster(name: string, peer: string, clusterId: string | null): void {
     const { formation, logger } = this.#options;
     if (!formation.formed || clusterId === null || clusterId === formation.record.clusterId) return;
@@ -66,39 +66,39 @@ export class OwnStanding {
     if (formation.foreign.met(member, isReplaced)) logger.error(member, foreignWarning([member]) ?? "");
   }
 
-  /** Advances this node's role, and records on disk when it becomes a copy or ceases to be one. */
+  /** Advances this node's role, and records on disk when it becomes a clone or ceases to be one. */
   changeRole(event: RoleEvent): void {
-    const { formation, logger, onCopyChanged, onFailed, onRoleChanged, options } = this.#options;
+    const { formation, logger, onCloneChanged, onFailed, onRoleChanged, options } = this.#options;
     const before = this.#role;
     this.#role = nextRole(before, event);
     if (this.#role === before) return;
     onRoleChanged();
-    const hasOnlyChangedKindOfCopy = before !== "member" && this.#role !== "member";
-    if (hasOnlyChangedKindOfCopy) return;
-    logger.warn(this.whyCopy ?? `the members now count this ${options.name}, so it is no longer a copy`);
-    onCopyChanged?.();
+    const staysClone = before !== "member" && this.#role !== "member";
+    if (staysClone) return;
+    logger.warn(this.whyClone ?? `the members now count this ${options.name}, so it is no longer a copy`);
+    onCloneChanged?.();
     try {
-      if (this.#role === "member") forgetCopy(options.dataDir);
-      else saveCopy(options.dataDir, formation.record, this.runId);
+      if (this.#role === "member") forgetClone(options.dataDir);
+      else saveClone(options.dataDir, formation.record, this.runId);
     } catch (error) {
       onFailed(error);
     }
   }
 
-  /** Lets a copy be the member again once all members were tried, one has admitted it, and none prefers another run. */
+  /** Lets a clone be the member again once all members were tried, one has admitted it, and none prefers another incarnation. */
   checkWelcome(): void {
     const all = [...this.#options.links.values()].map(({ lanes }) => lanes.control);
-    const isWelcomed = all.some(({ up }) => up) && !all.some((one) => one.isUntried || one.prefersOtherRun);
+    const isWelcomed = all.some(({ up }) => up) && !all.some((one) => one.isUntried || one.prefersOther);
     if (isWelcomed) this.changeRole("welcomed");
   }
 
   /** Records on disk that this node has lost data, stops it, and returns the refusal for the peer that has proven it. */
-  stopAsOlderCopy(lostData: string): PeerRefusal {
+  stopAsStale(lostData: string): PeerRefusal {
     const { formation, onFailed, options } = this.#options;
     try {
       formation.foundOlder(lostData);
     } finally {
-      onFailed(new OlderCopyError(options.dataDir, formation.record, lostData));
+      onFailed(new StaleDiskError(options.dataDir, formation.record, lostData));
     }
     const message = `the data directory of ${options.name} is an older copy: ${lostData}`;
     return { code: "OLDER_COPY", message };

@@ -1,34 +1,34 @@
 // Admits or refuses peers at their handshakes, so that only one process counts as each member (R41). A process is called
-// a *run*, and what it says in a handshake is its *hello*. A *copy* is a second run of a member, which was started from a
+// an *incarnation*, and what it says in a handshake is its *hello*. A *clone* is a second incarnation of a member, which was started from a
 // copy of that member's disk. A member's *recorded address* is the one in the cluster's configuration.
 //
 // `onHandshake` gathers the facts about a hello, asks judge.ts for a verdict, and carries that out. Two verdicts begin
 // an exchange that goes on in other methods.
 //
-// A second run of a connected member is proven to be a copy:
-// 1. `onHandshake` refuses the second run, and pings the connected one with the second run's id ("refuse").
-// 2. The connected run sends that id back. Both have then lived at once, and `onEcho` notes the second as a copy.
-// 3. At its next hello, the second run is told that it is a copy ("refuseAsCopy").
+// A second incarnation of a connected member is proven to be a clone:
+// 1. `onHandshake` refuses the second incarnation, and pings the connected one with the second incarnation's id ("refuse").
+// 2. The connected incarnation sends that id back. Both have then lived at once, and `onEcho` notes the second as a clone.
+// 3. At its next hello, the second incarnation is told that it is a clone ("refuseAsClone").
 //
-// A hello can say that this node was removed or has lost data. If its member is out of reach, a copy may have sent it:
+// A hello can say that this node was removed or has lost data. If its member is out of reach, a clone may have sent it:
 // 1. `onHandshake` keeps the hello, and dials the member's recorded address ("defer"). Raft hears nothing meanwhile.
-// 2. `onDialSettled` drops the hello if another run has answered there. Otherwise it believes the hello after all.
+// 2. `onDialSettled` drops the hello if another incarnation has answered there. Otherwise it believes the hello after all.
 import { LANES } from "@raftkv/protocol/peer";
 import type { PeerIdentity } from "@raftkv/protocol/peer";
 import { WORDING } from "@raftkv/protocol";
 import { checkPeer } from "./formation/check-peer.js";
 import { hasMissedRemoval } from "./formation/member-lists.js";
 import type { PeerRefusal } from "./formation/peer-refusals.js";
-import { isOtherRun, judge } from "./judge.js";
-import type { Presence, Run, Verdict } from "./judge.js";
+import { isOtherIncarnation, judge } from "./judge.js";
+import type { Presence, Incarnation, Verdict } from "./judge.js";
 import type { Link, LinkAdmission } from "./link.js";
 import { OwnStanding } from "./own-standing.js";
 import type { OwnStandingOptions } from "./own-standing.js";
 import { RUN_ID_DIGITS } from "./pings.js";
 import type { Watermarks } from "./watermarks.js";
 
-/** At most this many run ids of copies are kept, so that one that keeps restarting cannot fill the memory. */
-const PROVEN_COPIES_MAX = 64;
+/** At most this many run ids of clones are kept, so that one that keeps restarting cannot fill the memory. */
+const PROVEN_CLONES_MAX = 64;
 
 /** These words are part of several refusals. They are fixed, because released versions recognize them. */
 const { otherRun: HAS_ANSWERED_AT_RECORDED_ADDRESS, runsFromCopy: THIS_ONE_RUNS_FROM_A_COPY } = WORDING;
@@ -41,13 +41,13 @@ interface PeerAdmissionOptions extends OwnStandingOptions {
 }
 
 export class PeerAdmission implements LinkAdmission {
-  /** It knows whether this node is a copy itself, and stops this node if a hello demands that. */
+  /** It knows whether this node is a clone itself, and stops this node if a hello demands that. */
   readonly standing: OwnStanding;
   readonly #options: PeerAdmissionOptions;
-  /** The ids of the runs that are proven to be copies, oldest first. */
-  #provenCopies: readonly string[] = [];
-  /** The run that was last admitted, by its member's name. */
-  readonly #countedRuns = new Map<string, Run>();
+  /** The ids of the incarnations that are proven to be clones, oldest first. */
+  #provenClones: readonly string[] = [];
+  /** The incarnation that was last admitted, by its member's name. */
+  readonly #counted = new Map<string, Incarnation>();
   /**
    * The hellos that say that this node is outdated or removed, by their member's name. Such a hello may come from a
    * copy, so it waits here until the member's recorded address was dialled. Its proof that this node has lost data is
@@ -61,12 +61,12 @@ export class PeerAdmission implements LinkAdmission {
   }
 
   /**
-   * Returns whether this node heeds a peer, which it does unless another run was admitted as the same member. It always
-   * heeds a peer that looks like a CLI probe.
+   * Returns whether this node heeds a peer, which it does unless another incarnation was admitted as the same member. It always
+   * heeds a peer that looks like a CLI probe, because nodes of version 0.1.0 look like that too.
    */
   counts(peer: PeerIdentity): boolean {
-    const admitted = this.#countedRuns.get(peer.name);
-    return isCliProbe(peer) || admitted === undefined || !isOtherRun(peer, admitted);
+    const admitted = this.#counted.get(peer.name);
+    return isCliProbe(peer) || admitted === undefined || !isOtherIncarnation(peer, admitted);
   }
 
   /** Returns whether a peer's Raft frames are passed on. None are while a hello is deferred, as this node may be outdated. */
@@ -74,7 +74,7 @@ export class PeerAdmission implements LinkAdmission {
     return this.#deferredHellos.size === 0 && this.hasTriedAddressOf(peer);
   }
 
-  /** Returns whether this node has tried a member's address. Until then, a caller of that name may be a copy. */
+  /** Returns whether this node has tried a member's address. Until then, a caller of that name may be a clone. */
   hasTriedAddressOf({ name }: Pick<PeerIdentity, "name">): boolean {
     const link = this.#options.links.get(name);
     return link === undefined || !link.lanes.control.isUntried;
@@ -99,22 +99,22 @@ export class PeerAdmission implements LinkAdmission {
       case "believe":
         return this.#applyHello(peer, dialledAddress, lostData);
       case "defer":
-        // The hello would stop this node, and the member is out of reach, so the caller may be a copy.
+        // The hello would stop this node, and the member is out of reach, so the caller may be a clone.
         this.#deferredHellos.set(name, { peer, lostData });
         lanes?.control.hurry();
         return refusal(`it first asks who answers at the address of ${name}`);
       case "answerOnly":
-        // This second run is either a CLI probe, or an outdated node that stops when it sees its watermark in the answer.
+        // This second incarnation is either a CLI probe, or an outdated node that stops when it sees its watermark in the answer.
         // If it has called, `checkPeer` checks its cluster and name, but records nothing.
         // If this node has dialled it, it is refused, because no link may come up to it.
         return dialledAddress === null ? checkPeer(formation, peer) : refusal(otherCounts);
       case "refuse":
         // A connected member echoes the ping if it lives. If a power loss has left its connection dead, the ping ends
-        // the connection, and the next hello is believed. Without one, the run at the recorded address will count.
+        // the connection, and the next hello is believed. Without one, the incarnation at the recorded address will count.
         if (lanes?.control.presence.state === "outOfReach") for (const lane of LANES) lanes[lane].hurry();
         else if (runId.length === RUN_ID_DIGITS) lanes?.control.ping(Buffer.from(runId, "latin1"));
         return refusal(`${otherCounts}, or has moved and answers elsewhere`);
-      case "refuseAsCopy":
+      case "refuseAsClone":
         return refusal(`${otherCounts}, ${THIS_ONE_RUNS_FROM_A_COPY}: stop one of them`);
     }
   }
@@ -126,28 +126,28 @@ export class PeerAdmission implements LinkAdmission {
     if (verdict === "believe" && !hasMissedRemoval(formation.record, peer)) formation.overhear(peer);
   }
 
-  /** Notes that a member has sent back the id of a refused run. Both have then lived at once, so that run is a copy. */
+  /** Notes that a member has sent back the id of a refused incarnation. Both have then lived at once, so that incarnation is a clone. */
   onEcho(name: string, runId: string): void {
-    // An echo from another address than the recorded one does not show which of the two runs is the copy.
+    // An echo from another address than the recorded one does not show which of the two incarnations is the copy.
     if (this.#options.links.get(name)?.lanes.control.presence.state === "elsewhere") return;
-    this.#provenCopies = [...this.#provenCopies, runId].slice(-PROVEN_COPIES_MAX);
+    this.#provenClones = [...this.#provenClones, runId].slice(-PROVEN_COPIES_MAX);
   }
 
   /** Decides what has waited for a member's control lane to come up, or to fail at the recorded address. */
   onDialSettled({ lanes: { control }, name }: Link): void {
-    // The dial has failed only because the member prefers another run of this node. That decides nothing yet.
-    if (control.prefersOtherRun) return;
+    // The dial has failed only because the member prefers another incarnation of this node. That decides nothing yet.
+    if (control.prefersOther) return;
     const { presence } = control;
-    // A copy that answers at the recorded address has been given the member's place, so it is a copy no longer.
+    // A clone that answers at the recorded address has been given the member's place, so it is a clone no longer.
     if (presence.state === "atRecordedAddress")
-      this.#provenCopies = this.#provenCopies.filter((runId) => runId !== presence.run.runId);
+      this.#provenClones = this.#provenClones.filter((runId) => runId !== presence.incarnation.runId);
     this.#judgeDeferredHello(name, presence);
     this.standing.checkWelcome();
   }
 
   forget(name: string): void {
     this.#deferredHellos.delete(name);
-    this.#countedRuns.delete(name);
+    this.#counted.delete(name);
   }
 
   /** `lostData` is the hello's proof that this node has lost data, or null. */
@@ -160,22 +160,23 @@ export class PeerAdmission implements LinkAdmission {
     const isMember =
       formation.formed && peer.clusterId === formation.record.clusterId && link?.serverId === peer.serverId;
     return judge(this.standing.role, isMember ? link.lanes.control.presence : { state: "notAMember" }, {
-      run: peer,
+      incarnation: peer,
       isFromRecordedAddress,
       isCliProbe: isCliProbe(peer),
-      isProvenCopy: this.#provenCopies.includes(peer.runId ?? ""),
+      isProvenClone: this.#provenClones.includes(peer.runId ?? ""),
       isBelowItsWatermark: (peer.logEnd?.index ?? Infinity) < watermarks.indexOf(peer.serverId),
       wouldStopThisNode: lostData !== null || hasMissedRemoval(formation.record, peer),
     });
   }
 
-  /** Believes a deferred hello, unless another run has answered at the member's recorded address. */
+  /** Believes a deferred hello, unless another incarnation has answered at the member's recorded address. */
   #judgeDeferredHello(name: string, member: Presence): void {
     const deferred = this.#deferredHellos.get(name);
     if (deferred === undefined) return;
     this.#deferredHellos.delete(name);
-    const hasOtherRunAnswered = member.state === "atRecordedAddress" && isOtherRun(deferred.peer, member.run);
-    if (hasOtherRunAnswered) return;
+    const hasOtherAnswered =
+      member.state === "atRecordedAddress" && isOtherIncarnation(deferred.peer, member.incarnation);
+    if (hasOtherAnswered) return;
     try {
       this.#applyHello(deferred.peer, null, deferred.lostData);
     } catch (error) {
@@ -187,7 +188,7 @@ export class PeerAdmission implements LinkAdmission {
    * Takes a hello as true, and returns a refusal or null. There are three outcomes:
    * - `formation`, this node's record of its cluster, refuses a peer of another cluster or name. It also stops this
    *   node if the hello shows that this node was removed.
-   * - The peer becomes the run that counts for its member, and the connections of other runs are closed.
+   * - The peer becomes the incarnation that counts for its member, and the connections of other incarnations are closed.
    * - If the hello proves `lostData`, this node then stops before it can vote (R27).
    */
   #applyHello(
@@ -202,13 +203,13 @@ export class PeerAdmission implements LinkAdmission {
       return refused;
     }
     formation.foreign.forget(peer.name);
-    // A caller's watermark counts only once its member's address was tried, because a copy's could stop the member.
+    // A caller's watermark counts only once its member's address was tried, because a clone's could stop the member.
     if (dialledAddress !== null || this.hasTriedAddressOf(peer)) watermarks.meet(peer);
     if (!isCliProbe(peer) && peer.clusterId !== null) {
-      this.#countedRuns.set(peer.name, peer);
+      this.#counted.set(peer.name, peer);
       cut((other) => other.name === peer.name && !this.counts(other));
     }
-    return lostData === null ? null : this.standing.stopAsOlderCopy(lostData);
+    return lostData === null ? null : this.standing.stopAsStale(lostData);
   }
 }
 

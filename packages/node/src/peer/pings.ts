@@ -18,7 +18,7 @@ export type Ping =
   | { readonly kind: "fitness"; readonly fitness: FitnessReport }
   | { readonly kind: "watermark"; readonly watermark: Watermark }
   | { readonly kind: "space"; readonly report: SpaceReport }
-  // A member echoes a refused run's id behind its own. It does so in a ping, because a proxy may answer with a pong.
+  // A member echoes a refused incarnation's id behind its own. It does so in a ping, because a proxy may answer with a pong.
   | { readonly kind: "echoRequest" | "echo"; readonly runId: string };
 
 /** Returns the message in a ping from this server, or null if it has none that this version knows. */

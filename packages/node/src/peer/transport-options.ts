@@ -26,7 +26,7 @@ export interface TransportOptions extends Pick<WatermarksOptions, "status" | "re
   readonly onFitnessReport: (peer: string, fitness: FitnessReport) => void;
   /** Called when a member reports that this server was removed. */
   readonly onRemoved: () => void;
-  /** Called when `whyCopy` has changed. */
-  readonly onCopyChanged?: () => void;
+  /** Called when `whyClone` has changed. */
+  readonly onCloneChanged?: () => void;
   readonly onFailed: (error: unknown) => void;
 }

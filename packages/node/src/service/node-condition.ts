@@ -21,7 +21,7 @@ const CANNOT_START =
   "so this node could not start again: put the file back, or save a snapshot and replace the member";
 
 export interface ConditionFacts extends ReachedSource, Pick<StatusSource, "failure" | "options" | "serving"> {
-  readonly whyCopy: () => string | null;
+  readonly whyClone: () => string | null;
   readonly missingFile: () => Promise<string | null>;
   readonly isStopping: () => boolean;
   /** Removes stored keys from a message, because clients without a login can see it. */
@@ -77,11 +77,11 @@ export class NodeCondition {
 
   /** Returns the condition without asking another node. `isConfirmed` says whether a leader has just confirmed a read. */
   now(isConfirmed?: boolean): Condition {
-    const { failure, forAnybody, formation, serving, whyCopy } = this.#facts;
+    const { failure, forAnybody, formation, serving, whyClone } = this.#facts;
     // `outage` is null if the node serves its data, and `group` is undefined until its Raft group runs.
     const [outage, error, group] = [this.#outage(), failure(), serving()?.group];
     if (error !== null) return { name: "failed", code: codeOf(error), reason: forAnybody(error.message) };
-    if (outage === "copy") return { name: outage, code: "RUNS_FROM_COPY", reason: whyCopy() ?? "" };
+    if (outage === "copy") return { name: outage, code: "RUNS_FROM_COPY", reason: whyClone() ?? "" };
     // A node that the others refuse is in one of four conditions:
     //                                                   serves its data   serves none
     //   they will accept it by themselves (isWaiting)   "contested"       "waiting", if it has no group
@@ -132,9 +132,9 @@ export class NodeCondition {
 
   /** Returns the condition that keeps the node from serving its data, or null. */
   #outage(): ConditionName | null {
-    const { failure, formation, serving, whyCopy } = this.#facts;
+    const { failure, formation, serving, whyClone } = this.#facts;
     if (failure() !== null) return "failed";
-    if (whyCopy() !== null) return "copy";
+    if (whyClone() !== null) return "copy";
     const group = serving()?.group;
     if (group === undefined) return formation.formed ? "starting" : "forming";
     if (group.healing?.isUnderWay === true) return "healing";

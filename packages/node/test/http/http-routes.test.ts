@@ -68,7 +68,7 @@ function leader() {
     backup: { accept: () => true },
     service: () => ({ ledger: { list: () => [] } }),
   };
-  const facts = { whyCopy: () => null, isStopping: () => true, forAnybody: authority.forAnybody };
+  const facts = { whyClone: () => null, isStopping: () => true, forAnybody: authority.forAnybody };
   const condition = new NodeCondition(Object.assign(Object.create(source), facts));
   const routes = httpRoutes(standIn(Object.assign(source, { condition })));
   const protocols = combineHandlers([]);

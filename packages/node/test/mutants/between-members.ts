@@ -36,7 +36,7 @@ export const BETWEEN_MEMBERS: readonly Mutant[] = [
     "",
   ]),
   judge("R41", "a clone with its member's settings passes", ["one.runId !== other.runId || ", ""]),
-  judge("R41", "a clone is never told that it is one", ['? "refuseAsCopy"', '? "refuse"']),
+  judge("R41", "a clone is never told that it is one", ['? "refuseAsClone"', '? "refuse"']),
   judge("R41", "a clone that calls first is believed", ['? "defer"', '? "believe"']),
   mutantsIn("peer/judge.ts", "peer/old-machines")("R41", "an old machine displaces a member that has moved", [
     '"answerOnly" : "refuse"',
@@ -44,10 +44,13 @@ export const BETWEEN_MEMBERS: readonly Mutant[] = [
   ]),
   admission("R41", "a node votes while a hello is deferred", ["this.#deferredHellos.size === 0 && ", ""]),
   standing("R41", "a restarted copy takes itself for the member", [
-    '"member" : "copy"',
+    '"member" : "clone"',
     '"member" : "member"',
   ]),
-  standing("R41", "a power loss makes a member a copy", ['reason.cause === "copy"', "reason.cause !== null"]),
+  standing("R41", "a power loss makes a member a copy", [
+    'reason.cause === "clone"',
+    "reason.cause !== null",
+  ]),
   mutantsIn("peer/judge.ts", "peer/obedient-operator")("R41", "a copy stays out for good", [
     'welcomed: "member", ',
     "",

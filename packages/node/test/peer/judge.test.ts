@@ -5,14 +5,16 @@ import type { Hello, Presence, Verdict } from "../../dist/peer/judge.js";
 const RUNS = ["a", "b"].map((runId) => ({ serverId: "S", advertisePeer: "n1:1", runId }));
 const MEMBERS: Presence[] = [
   { state: "outOfReach" },
-  ...RUNS.flatMap((run) => (["atRecordedAddress", "elsewhere"] as const).map((state) => ({ state, run }))),
+  ...RUNS.flatMap((incarnation) =>
+    (["atRecordedAddress", "elsewhere"] as const).map((state) => ({ state, incarnation })),
+  ),
 ];
-const HELLOS: Hello[] = RUNS.flatMap((run) =>
+const HELLOS: Hello[] = RUNS.flatMap((incarnation) =>
   Array.from({ length: 32 }, (_, bits) => ({
-    run,
+    incarnation,
     isFromRecordedAddress: (bits & 1) !== 0,
     isCliProbe: (bits & 2) !== 0,
-    isProvenCopy: (bits & 4) !== 0,
+    isProvenClone: (bits & 4) !== 0,
     isBelowItsWatermark: (bits & 8) !== 0,
     wouldStopThisNode: (bits & 16) !== 0,
   })),
@@ -27,7 +29,7 @@ function verdicts(matches: (hello: Hello, member: Presence) => boolean): Verdict
 }
 
 const isSecondRun = (hello: Hello, member: Presence): boolean =>
-  !hello.isFromRecordedAddress && "run" in member && member.run !== hello.run;
+  !hello.isFromRecordedAddress && "incarnation" in member && member.incarnation !== hello.incarnation;
 
 describe("the judge of hellos, in every situation (R41)", () => {
   it("believes the run at the recorded address", () => {
@@ -35,20 +37,20 @@ describe("the judge of hellos, in every situation (R41)", () => {
   });
 
   it("believes no second run", () => {
-    expect(verdicts(isSecondRun)).to.deep.equal(["answerOnly", "refuse", "refuseAsCopy"]);
+    expect(verdicts(isSecondRun)).to.deep.equal(["answerOnly", "refuse", "refuseAsClone"]);
   });
 
   it("believes no proven copy while its member is down", () => {
     const found = verdicts(
-      (hello, { state }) => hello.isProvenCopy && !hello.isFromRecordedAddress && state === "outOfReach",
+      (hello, { state }) => hello.isProvenClone && !hello.isFromRecordedAddress && state === "outOfReach",
     );
     expect(found).to.deep.equal(["answerOnly", "refuse"]);
   });
 
   it("calls a run a copy only with a proof, and while its member answers at the recorded address", () => {
     expect(
-      verdicts((hello, { state }) => !hello.isProvenCopy || state !== "atRecordedAddress"),
-    ).not.to.include("refuseAsCopy");
+      verdicts((hello, { state }) => !hello.isProvenClone || state !== "atRecordedAddress"),
+    ).not.to.include("refuseAsClone");
   });
 
   it("does not stop for a caller before it has dialled the member", () => {

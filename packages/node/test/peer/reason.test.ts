@@ -10,7 +10,7 @@ describe("decodeReason", () => {
       [
         "WRONG_NODE",
         "another n3 has answered at its recorded address, so this one runs from a copy: stop it, or stop the other and restart this one",
-        "copy",
+        "clone",
         null,
       ],
       ["WRONG_NODE", "it first asks who answers at the address of n3", null, null],

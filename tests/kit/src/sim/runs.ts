@@ -81,8 +81,12 @@ function before(file: string, original: string, call: string): Patch {
 }
 
 export const RUN_PATCHES: readonly Patch[] = [
-  before("transport.ts", "this.#acceptor = new", "started(formation.record.serverId, this.whyCopy !== null)"),
-  before("own-standing.ts", "onCopyChanged?.();", "copyChanged(this.whyCopy !== null)"),
+  before(
+    "transport.ts",
+    "this.#acceptor = new",
+    "started(formation.record.serverId, this.whyClone !== null)",
+  ),
+  before("own-standing.ts", "onCloneChanged?.();", "copyChanged(this.whyClone !== null)"),
   before("member-lane.ts", "return this.#serving?.send(frame)", "sent()"),
   before(
     "transport.ts",

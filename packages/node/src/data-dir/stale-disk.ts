@@ -1,8 +1,8 @@
 import type { NodeRecord } from "./node-record.js";
 
 /** A peer remembers a later state of this server than the data directory holds: votes or entries were lost (R27). */
-export class OlderCopyError extends Error {
-  override readonly name = "OlderCopyError";
+export class StaleDiskError extends Error {
+  override readonly name = "StaleDiskError";
   readonly code = "OLDER_COPY";
 
   constructor(dataDir: string, { members, name }: Pick<NodeRecord, "members" | "name">, evidence: string) {
