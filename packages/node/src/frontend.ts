@@ -12,7 +12,7 @@ import type { ClientTraffic } from "./metrics/client-traffic.js";
 import { NativeDispatcher } from "./native/dispatcher.js";
 import { forwardedRequests } from "./native/forwarded-requests.js";
 import { NativeListener } from "./native/listener.js";
-import { RelayedPages } from "./native/relayed-pages.js";
+import { RelayedEndpoints } from "./native/relayed-endpoints.js";
 import { Relays } from "./native/relays.js";
 import { ClientAddress } from "./net/client-address.js";
 import type { CombinedHandler } from "./net/protocol-handler.js";
@@ -191,14 +191,14 @@ export class Frontend {
     this.#options = frontend;
     this.#dispatcher = dispatcher;
     const relays = new Relays({ address, name: options.name, leader, laneTo });
-    const pages = new RelayedPages(address, authority);
+    const endpoints = new RelayedEndpoints(address, authority);
     const { traffic } = frontend;
     this.native = new NativeListener({
       address,
       dispatcher,
       holders,
       ledger,
-      pages,
+      endpoints,
       relays,
       scheduler,
       traffic,
@@ -250,13 +250,13 @@ export class Frontend {
       this.#protocols.flatMap(({ handler }) => handler ?? []),
       this.#kvRoutes,
     );
-    for (const { at, ...pages } of [
+    for (const { at, ...endpoints } of [
       { at: listenMetrics, certificates: null, refuse: atMetricsAddress(statusAccess === "anybody") },
       { at: usualClient, certificates: this.certificates, refuse: besideDrill(advertiseClient) },
     ]) {
       if (!at) continue;
       const listener = new ProbeListener(address.limits, {
-        ...pages,
+        ...endpoints,
         lines: address.lines,
         scheduler: address.scheduler,
         onTurnedAway: () => (address.refused += 1),

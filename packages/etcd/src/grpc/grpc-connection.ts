@@ -260,7 +260,7 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
       // A rendered page stays in memory until the client reads it, and no other limit covers that memory. So abort the
       // response if the client already has too much unread data.
       else if (this.backlogBytes >= this.shared.limits.backlogBytes) response.destroy();
-      else this.host.page(request, response);
+      else this.host.serveHttp(request, response);
     };
     const { socket, streams } = this;
     const { windowBytes } = this.shared.limits.http2;

@@ -104,7 +104,7 @@ export class EtcdServer implements ProtocolHandler {
     connection.serve(request, response, this.#jsonRoute(url) ?? undefined);
   }
 
-  page({ url = "" }: IncomingMessage, response: ServerResponse): boolean {
+  serveHttp({ url = "" }: IncomingMessage, response: ServerResponse): boolean {
     const [path = "", query] = url.split("?");
     if (path === "/version") {
       answerJson(response, 200, JSON.stringify(this.#options.versions()));

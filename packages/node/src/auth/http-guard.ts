@@ -91,7 +91,7 @@ export async function httpLogin(
 }
 
 /**
- * Returns whether a page that needs no login may name users and clients (A10). Such a page must stay quick, so a login
+ * Returns whether an endpoint that needs no login may name users and clients (A10). Such an endpoint must stay quick, so a login
  * that takes long counts as none.
  */
 export async function maySeeHolders(

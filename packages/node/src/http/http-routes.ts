@@ -115,7 +115,7 @@ async function answer(
     case "/metrics":
       return metrics(options, request, response);
     default:
-      if (protocols.page(request, response)) return;
+      if (protocols.serveHttp(request, response)) return;
       sendJson(response, 404, {
         error: `path ${url.pathname} not found; use /kv/KEY, /health, /ready, /voting, /reached, /metrics, /v1/status, /v1/snapshot or /v1/admin/checkpoint`,
       });

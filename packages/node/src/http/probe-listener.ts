@@ -9,7 +9,7 @@ import { formatHostPort } from "../settings/host-port.js";
 import type { HostPort } from "../settings/host-port.js";
 import { createHttpServer } from "../net/http-server.js";
 
-/** The metrics address checks no certificates or passwords (C9), so it serves only the pages that need no login. */
+/** The metrics address checks no certificates or passwords (C9), so it serves only the endpoints that need no login. */
 const PROBES = new Set(
   Object.keys(NEEDS.http).filter((path) => NEEDS.http[path] === "anybody" && path !== "/version"),
 );
@@ -55,7 +55,7 @@ interface ProbeListenerOptions extends Pick<
   readonly refuse: Refuse;
 }
 
-/** Listens at an address that serves a few pages, and no data. */
+/** Listens at an address that serves a few endpoints, and no data. */
 export class ProbeListener {
   readonly #http: Server;
   readonly #gate: ConnectionGate;

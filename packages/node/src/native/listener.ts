@@ -20,14 +20,14 @@ import { refuseUpgrade, refuseWithStatus } from "../net/refuse-upgrade.js";
 import { ClientConnection } from "./connection.js";
 import type { ConnectionHost } from "./connection.js";
 import type { NativeDispatcher } from "./dispatcher.js";
-import type { RelayedPages } from "./relayed-pages.js";
+import type { RelayedEndpoints } from "./relayed-endpoints.js";
 import type { Relays } from "./relays.js";
 
 const DIALLED_BY_MEMBER =
   "a member dialled this node's client address instead of its peer address; " +
   "correct the address with `raftkv member update NAME --peer HOST:PORT`, or in --initial-cluster if the cluster is new";
 
-/** An upgrade with this header asks for a *page* (an HTTP endpoint such as `/health`) of the named member. */
+/** An upgrade with this header asks for an endpoint such as `/health` of the named member. */
 const MEMBER_HEADER = "x-raftkv-member";
 
 export interface NativeListenerOptions {
@@ -35,7 +35,7 @@ export interface NativeListenerOptions {
   readonly dispatcher: NativeDispatcher;
   readonly holders: ConnectionHost["holders"];
   readonly ledger: ConnectionHost["ledger"];
-  readonly pages: RelayedPages;
+  readonly endpoints: RelayedEndpoints;
   readonly relays: Relays;
   readonly scheduler: ConnectionHost["scheduler"];
   readonly traffic: ClientTraffic;
@@ -44,7 +44,7 @@ export interface NativeListenerOptions {
 /** Accepts the native protocol's WebSocket connections, and sends their replies once per event-loop turn. */
 export class NativeListener implements UpgradeHandler {
   readonly #address: ClientAddress;
-  readonly #pages: RelayedPages;
+  readonly #endpoints: RelayedEndpoints;
   readonly #relays: Relays;
   readonly #webSocketServer: WebSocketServer;
   readonly #host: ConnectionHost;
@@ -55,7 +55,7 @@ export class NativeListener implements UpgradeHandler {
 
   constructor(options: NativeListenerOptions) {
     this.#address = options.address;
-    this.#pages = options.pages;
+    this.#endpoints = options.endpoints;
     this.#relays = options.relays;
     this.#host = {
       ...options,
@@ -80,7 +80,7 @@ export class NativeListener implements UpgradeHandler {
   }
 
   /**
-   * Routes an upgrade. One that names a member asks for that member's page, and one with `RELAY_HEADER` asks for the
+   * Routes an upgrade. One that names a member asks for that member's endpoint, and one with `RELAY_HEADER` asks for the
    * leader. Either is relayed, unless this node is the one asked for. Any other is accepted here.
    */
   upgrade(request: IncomingMessage, socket: Socket, head: Buffer): void {
@@ -97,7 +97,7 @@ export class NativeListener implements UpgradeHandler {
     const member = request.headers[MEMBER_HEADER]?.toString();
     if (member !== undefined) {
       const isRelayed = this.#relays.takePage(member, socket, origin);
-      if (!isRelayed) this.#pages.serve(socket, origin);
+      if (!isRelayed) this.#endpoints.serve(socket, origin);
       return;
     }
     const asksForLeader = request.headers[RELAY_HEADER] !== undefined;
@@ -113,8 +113,8 @@ export class NativeListener implements UpgradeHandler {
       refuseWithStatus(socket, `403 ${CERTIFICATE_REFUSED}none was shown`);
     } else if (this.#hasCapacityFor(socket)) {
       this.#address.gate.adopt(socket);
-      // A relayed upgrade without a WebSocket key asks for a page.
-      if (request.headers["sec-websocket-key"] === "") this.#pages.serve(socket, origin);
+      // A relayed upgrade without a WebSocket key asks for an endpoint.
+      if (request.headers["sec-websocket-key"] === "") this.#endpoints.serve(socket, origin);
       else this.#accept(request, socket, head, origin);
     }
   }

@@ -27,7 +27,7 @@ export interface RelaysOptions {
 /**
  * Relays the connections of clients that cannot reach the leader (C13). This node copies bytes and reads no frame, so
  * the leader authenticates, limits and serves a relayed client as it does any other. A request for another member's
- * page (an HTTP endpoint such as `/health`) is relayed in the same way. Since this node never learns the login, a relay
+ * request for an endpoint such as `/health` is relayed in the same way. Since this node never learns the login, a relay
  * beyond the limit on connections remains a guest (see `Guests`).
  */
 export class Relays {
@@ -35,7 +35,7 @@ export class Relays {
   readonly #relays = new Set<Relay>();
   /**
    * The relays that have not been answered yet, oldest first. The first `DIALING_MAX` of each queue are dialing. Each
-   * member's pages have their own queue, so that a member that hangs delays no other relay.
+   * member's endpoints have their own queue, so that a member that hangs delays no other relay.
    */
   readonly #dialQueues = new Map<string | typeof TO_LEADER, Set<Relay>>();
 
@@ -55,7 +55,7 @@ export class Relays {
     return true;
   }
 
-  /** Takes the upgrade of a client that asks for a page of `member`. Returns false if this node is that member. */
+  /** Takes the upgrade of a client that asks for an endpoint of `member`. Returns false if this node is that member. */
   takePage(member: string, socket: Socket, client: ClientOrigin): boolean {
     const { laneTo, name } = this.#options;
     if (member === name) return false;
@@ -74,7 +74,7 @@ export class Relays {
     for (const relay of this.#relays) relay.drop();
   }
 
-  /** Creates and queues a relay. `key` is the client's WebSocket key, or "" for a page. */
+  /** Creates and queues a relay. `key` is the client's WebSocket key, or "" for an endpoint. */
   #begin(
     socket: Socket,
     head: Buffer,
@@ -129,7 +129,7 @@ interface RelayOptions {
 }
 
 /**
- * One client's connection, and the `#upstream` connection that continues it: to the leader or, for a page, to the
+ * One client's connection, and the `#upstream` connection that continues it: to the leader or, for an endpoint, to the
  * requested member. The relay is `queued` until it may connect, `dialing` until the upgrade is answered, and then
  * `copying`. It is `over` once refused or dropped.
  */
@@ -197,7 +197,7 @@ class Relay implements MonitoredConnection {
   look(nowMs: number, wasAsleep: boolean, silenceMs: number): void {
     const bytesRead = this.#client.bytesRead + (this.#upstream?.bytesRead ?? 0);
     const silentMs = nowMs - this.#lastTrafficMs;
-    // A page such as a hash can take minutes. Its member closes the connection if the request is late.
+    // An endpoint such as a hash can take minutes. Its member closes the connection if the request is late.
     const isComputing = this.#options.isPage && this.#state === "copying" && this.unsentBytes === 0;
     if (wasAsleep || isComputing || bytesRead !== this.#bytesRead) this.#lastTrafficMs = nowMs;
     else if (silentMs >= silenceMs) this.drop();

@@ -53,7 +53,7 @@ export interface ClientAddressOptions {
   readonly sendsElsewhere?: () => boolean;
   readonly logRepeatMs: number;
   readonly logger: Logger;
-  /** Serves the node's own pages, such as `/health`. */
+  /** Serves the node's own endpoints, such as `/health`. */
   readonly onPage: (request: IncomingMessage, response: ServerResponse) => void;
   /** Called at each periodic check of the connections. */
   readonly onLook: (nowMs: number) => void;
@@ -228,9 +228,9 @@ export class ClientAddress implements Entrance {
     return this.#offeredHttp1.has(socket);
   }
 
-  page(request: IncomingMessage, response: ServerResponse): void {
+  serveHttp(request: IncomingMessage, response: ServerResponse): void {
     if (this.#kvHandler.isCall?.(request) === true) this.#kvHandler.call?.(request, response, this);
-    else this.gate.page(request, response);
+    else this.gate.serveHttp(request, response);
   }
 
   enter(connection: ProtocolConnection): void {
@@ -307,7 +307,7 @@ export class ClientAddress implements Entrance {
 
   /**
    * Chooses among the ALPN protocols that a client offers. If both HTTP versions are offered, HTTP/2 is normally
-   * chosen, as in etcd, because a gRPC proxy needs it. At the client limit, HTTP/1.1 is chosen instead. A page request
+   * chosen, as in etcd, because a gRPC proxy needs it. At the client limit, HTTP/1.1 is chosen instead. An endpoint request
    * over HTTP/1.1 does not count as a client, so health probes still work then.
    */
   readonly #chooseProtocol = (socket: Socket, offered: readonly string[]): string | undefined => {

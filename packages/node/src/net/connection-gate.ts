@@ -24,7 +24,7 @@ export interface ConnectionGateOptions {
   readonly requestsMax: number;
   /** How long a response may stay unread, or a refused upload go on, before its connection is closed. */
   readonly unreadMs: number;
-  /** Gives each page its turn. The peer address has no pages, and needs none. */
+  /** Gives each endpoint its turn. The peer address has no endpoints, and needs none. */
   readonly scheduler?: Scheduler | undefined;
   readonly lines: Pick<RepeatedLines, "warn">;
   /** Called when a connection or request is rejected or evicted. */
@@ -76,7 +76,7 @@ const CERTIFICATE_FLAGS = { clients: "--cert-file", members: "--peer-cert-file" 
  * waiting, the oldest is evicted. A genuine client finishes its handshake quickly, so it is rarely the oldest.
  *
  * The gate also routes HTTP requests. A *call* belongs to a protocol, such as etcd's JSON gateway, and its connection
- * counts as a client. Any other request asks for a *page*, one of the node's own endpoints such as `/health`.
+ * counts as a client. Any other request asks for a *endpoint*, one of the node's own endpoints such as `/health`.
  */
 export class ConnectionGate {
   readonly #options: ConnectionGateOptions;
@@ -154,11 +154,11 @@ export class ConnectionGate {
     // `rawHeaders` has two elements for each header: its name and its value.
     if (request.rawHeaders.length >= 2 * HEADERS_MAX) response.writeHead(431).end();
     else if (this.#entrance?.handler.isCall(request) === true) this.#call(this.#entrance, request, response);
-    else this.page(request, response);
+    else this.serveHttp(request, response);
   }
 
-  /** Serves a request for one of the node's pages, over either HTTP version, within the limit and in its turn. */
-  page(request: IncomingMessage, response: ServerResponse): void {
+  /** Serves a request for one of the node's endpoints, over either HTTP version, within the limit and in its turn. */
+  serveHttp(request: IncomingMessage, response: ServerResponse): void {
     const { socket } = request;
     const { lines, onRequest, onTurnedAway, requestsMax, scheduler } = this.#options;
     // Liveness probes are exempt from the limit, because failed probes would get a busy node restarted. Answering a
@@ -188,7 +188,7 @@ export class ConnectionGate {
     } else activity.requests += 1;
     response.once("close", () => this.#pageAnswered(socket));
     if (isHealth || scheduler === undefined) onRequest(request, response);
-    else scheduler.page(() => response.destroyed || onRequest(request, response));
+    else scheduler.serveHttp(() => response.destroyed || onRequest(request, response));
   }
 
   #call(entrance: Entrance, request: IncomingMessage, response: ServerResponse): void {
@@ -213,7 +213,7 @@ export class ConnectionGate {
     } else if (entrance.admitHttp2(socket)) this.admitted(socket);
     else {
       // The client limit was reached after the TLS handshake had chosen HTTP/2. If the client also offered HTTP/1.1,
-      // ask it to reconnect. A full node chooses HTTP/1.1 in the next handshake, and can then still serve pages.
+      // ask it to reconnect. A full node chooses HTTP/1.1 in the next handshake, and can then still serve endpoints.
       if (entrance.mayWantPages(socket)) refuseUpgrade(socket, GOAWAY_RETRY_ALL);
       // For a gRPC client, just close the connection, so that it tries another node. After an error response it would
       // keep using this node.

@@ -6,7 +6,7 @@ import type { ThrottledSocket } from "../scheduling/scheduling/scheduler.js";
 
 /**
  * A protocol's hooks into the client address. If several protocols claim a connection or request, the first wins. A
- * *call* is a request of the protocol's API. A *page* is a plain HTTP endpoint, such as `/version`.
+ * *call* is a request of the protocol's API. A *endpoint* is a plain HTTP endpoint, such as `/version`.
  */
 export interface ProtocolHandler {
   /**
@@ -14,11 +14,11 @@ export interface ProtocolHandler {
    * client's certificate was rejected; the handler may report it before the node closes the connection.
    */
   connect?(socket: Socket, head: Buffer, host: ProtocolHost, refusal: string | null): void;
-  /** Returns true to handle the request in `call`. The connection then counts as a client, not as a page request. */
+  /** Returns true to handle the request in `call`. The connection then counts as a client, not as an endpoint request. */
   isCall?(request: IncomingMessage): boolean;
   call?(request: IncomingMessage, response: ServerResponse, host: ProtocolHost): void;
-  /** Answers a request for a page, or returns false if the protocol has no such page. */
-  page?(request: IncomingMessage, response: ServerResponse): boolean;
+  /** Answers a request for an endpoint, or returns false if the protocol has no such endpoint. */
+  serveHttp?(request: IncomingMessage, response: ServerResponse): boolean;
   /**
    * Like `page`, but is asked first, for any method, and before the node checks a login. The protocol must authorize
    * the request itself.
@@ -47,8 +47,8 @@ export interface ProtocolHost {
   readonly kept: KeptBytes;
   /** Returns true if the client also offered HTTP/1.1. Probes, browsers and proxies do; gRPC clients do not. */
   mayWantPages(socket: Socket): boolean;
-  /** Serves a page that was requested over HTTP/2, within the same limits as over HTTP/1.1. */
-  page(request: IncomingMessage, response: ServerResponse): void;
+  /** Serves an endpoint that was requested over HTTP/2, within the same limits as over HTTP/1.1. */
+  serveHttp(request: IncomingMessage, response: ServerResponse): void;
   /** Monitors the connection until its socket closes. */
   enter(connection: ProtocolConnection): void;
   sent(bytes: number): void;
@@ -70,7 +70,8 @@ export function combineHandlers(handlers: readonly ProtocolHandler[]): CombinedH
     connect: (socket, head, host, refusal) => http2?.connect?.(socket, head, host, refusal),
     isCall: (request) => claimant(request) !== undefined,
     call: (request, response, host) => claimant(request)?.call?.(request, response, host),
-    page: (request, response) => handlers.some((handler) => handler.page?.(request, response) === true),
+    serveHttp: (request, response) =>
+      handlers.some((handler) => handler.serveHttp?.(request, response) === true),
     ownPage: (request, response) => handlers.some((handler) => handler.ownPage?.(request, response) === true),
     health: (query) => Object.assign({}, ...handlers.map((handler) => handler.health?.(query))),
     callCounts: () => handlers.flatMap((handler) => [...(handler.callCounts?.() ?? [])]),

@@ -111,7 +111,7 @@ describe("ClientAddress", () => {
     const { address, listen } = setUp();
     const calls: unknown[] = [];
     await listen(SPEAKS_HTTP2, { isCall: () => true, call: ({ url }) => calls.push(url) });
-    address.page(requestWith({ url: "/kv/key" }), responseTo());
+    address.serveHttp(requestWith({ url: "/kv/key" }), responseTo());
     expect(calls).to.deep.equal(["/kv/key"]);
   });
 

@@ -98,16 +98,16 @@ export class KvRoutes implements ProtocolHandler {
 
   async #serve(client: HttpClient, request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { options } = this.#service;
-    // A program that embeds the node may have served these paths before `/kv` existed, so its pages take precedence.
+    // A program that embeds the node may have served these paths before `/kv` existed, so its endpoints take precedence.
     const { handler } = this.#address;
     if (handler.ownPage(request, response)) return;
     const denial = guardKeys(request, options);
     if (denial !== null) throw new Refusal({ code: denial.code, message: denial.error });
     const login = await httpUser(request, this.#authority, options);
     if ("code" in login) throw new Refusal(login);
-    // Other pages of such a program are tried only for a GET by a user with root's rights.
+    // Other endpoints of such a program are tried only for a GET by a user with root's rights.
     const mayBePage = request.method === "GET" && this.#authority.authorize(login, "root") === null;
-    if (mayBePage && handler.page(request, response)) return;
+    if (mayBePage && handler.serveHttp(request, response)) return;
     if (options.kvApi === "off") throw new Refusal(CLOSED);
     // The requests that wait for a change count against the limit on watches instead.
     if (client.unanswered - client.waiters.size >= options.maxInflightRequests)

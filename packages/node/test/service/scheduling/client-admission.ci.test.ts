@@ -463,7 +463,7 @@ describe("the scheduler's input (C5)", () => {
   it("renders one page in a turn", async () => {
     const { scheduler } = node();
     let pages = 0;
-    for (let asked = 0; asked < 3; asked += 1) scheduler.page(() => (pages += 1));
+    for (let asked = 0; asked < 3; asked += 1) scheduler.serveHttp(() => (pages += 1));
     expect([pages, await nextTurn().then(() => pages)]).to.deep.equal([1, 2]);
   });
 });

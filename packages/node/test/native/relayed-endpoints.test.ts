@@ -1,10 +1,10 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { until } from "@raftkv/kit";
 import { expect } from "chai";
-import { RelayedPages } from "../../dist/native/relayed-pages.js";
+import { RelayedEndpoints } from "../../dist/native/relayed-endpoints.js";
 import { FakeSocket } from "./fake-socket.js";
 
-// `RelayedPages` serves one HTTP request for a "page", such as `/health`, through an upgraded connection.
+// `RelayedEndpoints` serves one HTTP request for a "page", such as `/health`, through an upgraded connection.
 
 /** Opens a connection. `served` lists the pages that the node was asked for. */
 function setUp({ hasCapacity = true } = {}) {
@@ -12,13 +12,13 @@ function setUp({ hasCapacity = true } = {}) {
   const address = {
     limits: { handshakeMs: 60_000 },
     admit: () => hasCapacity,
-    page({ url }: IncomingMessage, response: ServerResponse) {
+    serveHttp({ url }: IncomingMessage, response: ServerResponse) {
       served.push(url);
       response.end();
     },
   };
   const socket = new FakeSocket();
-  new RelayedPages(address, { vouch() {} }).serve(socket, {
+  new RelayedEndpoints(address, { vouch() {} }).serve(socket, {
     address: "127.0.0.1",
     port: 1,
     commonName: null,
@@ -33,7 +33,7 @@ function setUp({ hasCapacity = true } = {}) {
   return { get, served, socket };
 }
 
-describe("RelayedPages (C13)", () => {
+describe("RelayedEndpoints (C13)", () => {
   it("serves only the first request of a connection", async () => {
     const { get, served } = setUp();
     await get("/v1/status?hash=true", "/health");

@@ -7,7 +7,7 @@ import { NEEDS } from "../auth/needs.js";
 import type { ClientAddress } from "../net/client-address.js";
 import { createHttpServer } from "../net/http-server.js";
 
-type PageAddress = Pick<ClientAddress, "admit" | "page"> & {
+type EndpointAddress = Pick<ClientAddress, "admit" | "serveHttp"> & {
   readonly limits: { readonly handshakeMs: number };
 };
 
@@ -15,19 +15,19 @@ type PageAddress = Pick<ClientAddress, "admit" | "page"> & {
 const UPGRADED = "HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n";
 
 /**
- * Serves one HTTP request for a page, such as `/health`, tunnelled through an upgraded connection. Members relay such
+ * Serves one HTTP request for an endpoint, such as `/health`, tunnelled through an upgraded connection. Members relay such
  * connections to each other, so an operator who reaches only one member can query all. The target member checks the
  * login and answers as it does at its own address (C13).
  */
-export class RelayedPages {
-  readonly #address: PageAddress;
+export class RelayedEndpoints {
+  readonly #address: EndpointAddress;
   readonly #authority: Pick<Authority, "vouch">;
   /** This server only parses, and never listens. */
   readonly #http: Server;
   /** Maps each connection that has not sent its request yet to a function that cancels its deadline. */
   readonly #deadlineCancels = new WeakMap<Socket, () => void>();
 
-  constructor(address: PageAddress, authority: Pick<Authority, "vouch">) {
+  constructor(address: EndpointAddress, authority: Pick<Authority, "vouch">) {
     this.#address = address;
     this.#authority = authority;
     this.#http = createHttpServer(address.limits.handshakeMs, null);
@@ -53,7 +53,7 @@ export class RelayedPages {
     response.setHeader("connection", "close");
     // Only the node's own endpoints, which `NEEDS.http` lists, are served. The web console is left out, because its
     // mode depends on the address on which the node listens, and a tunnel would bypass that.
-    if (Object.hasOwn(NEEDS.http, url.split("?")[0] ?? "")) this.#address.page(request, response);
+    if (Object.hasOwn(NEEDS.http, url.split("?")[0] ?? "")) this.#address.serveHttp(request, response);
     else response.writeHead(404).end();
   }
 }
