@@ -30,7 +30,7 @@ export function consoleProtocol(service: Service): Protocol {
   };
   return {
     handler: {
-      ownPage(request, response) {
+      serveOwnHttp(request, response) {
         const [path = ""] = (request.url ?? "").split("?");
         if (path !== "/" && !path.startsWith(FOLDER)) return false;
         serve(request, response, path).catch((error: unknown) => {

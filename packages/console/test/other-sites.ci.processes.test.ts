@@ -47,7 +47,7 @@ describeInBrowser("protection against other web pages (C16)", () => {
   const answered = new Map<string, number>();
   const observer = (): Protocol => ({
     handler: {
-      ownPage({ method, url }, response) {
+      serveOwnHttp({ method, url }, response) {
         response.once("close", () => answered.set(`${method} ${url}`, response.statusCode));
         return false;
       },

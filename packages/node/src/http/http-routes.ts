@@ -75,7 +75,7 @@ async function answer(
   protocols: CombinedHandler,
 ): Promise<void> {
   // The console answers the requests for its own paths.
-  if (protocols.ownPage(request, response)) return;
+  if (protocols.serveOwnHttp(request, response)) return;
   request.resume();
   const url = targetOf(request);
   if (url === null) return sendJson(response, 400, { error: `${request.url} is not a valid request target` });

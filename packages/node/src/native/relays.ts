@@ -197,7 +197,7 @@ class Relay implements MonitoredConnection {
   look(nowMs: number, wasAsleep: boolean, silenceMs: number): void {
     const bytesRead = this.#client.bytesRead + (this.#upstream?.bytesRead ?? 0);
     const silentMs = nowMs - this.#lastTrafficMs;
-    // An endpoint such as a hash can take minutes. Its member closes the connection if the request is late.
+    // An answer such as a hash can take minutes. Its member closes the connection if the request is late.
     const isComputing = this.#options.isPage && this.#state === "copying" && this.unsentBytes === 0;
     if (wasAsleep || isComputing || bytesRead !== this.#bytesRead) this.#lastTrafficMs = nowMs;
     else if (silentMs >= silenceMs) this.drop();

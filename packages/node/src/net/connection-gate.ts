@@ -24,7 +24,7 @@ export interface ConnectionGateOptions {
   readonly requestsMax: number;
   /** How long a response may stay unread, or a refused upload go on, before its connection is closed. */
   readonly unreadMs: number;
-  /** Gives each endpoint its turn. The peer address has no endpoints, and needs none. */
+  /** Gives each request for an endpoint its turn. The peer address has no endpoints, and needs none. */
   readonly scheduler?: Scheduler | undefined;
   readonly lines: Pick<RepeatedLines, "warn">;
   /** Called when a connection or request is rejected or evicted. */
@@ -76,7 +76,7 @@ const CERTIFICATE_FLAGS = { clients: "--cert-file", members: "--peer-cert-file" 
  * waiting, the oldest is evicted. A genuine client finishes its handshake quickly, so it is rarely the oldest.
  *
  * The gate also routes HTTP requests. A *call* belongs to a protocol, such as etcd's JSON gateway, and its connection
- * counts as a client. Any other request asks for a *endpoint*, one of the node's own endpoints such as `/health`.
+ * counts as a client. Any other request asks for one of the node's own endpoints, such as `/health`.
  */
 export class ConnectionGate {
   readonly #options: ConnectionGateOptions;

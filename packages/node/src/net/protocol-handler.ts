@@ -6,7 +6,7 @@ import type { ThrottledSocket } from "../scheduling/scheduling/scheduler.js";
 
 /**
  * A protocol's hooks into the client address. If several protocols claim a connection or request, the first wins. A
- * *call* is a request of the protocol's API. A *endpoint* is a plain HTTP endpoint, such as `/version`.
+ * *call* is a request of the protocol's API. Any other asks for a plain HTTP endpoint, such as `/version`.
  */
 export interface ProtocolHandler {
   /**
@@ -23,7 +23,7 @@ export interface ProtocolHandler {
    * Like `page`, but is asked first, for any method, and before the node checks a login. The protocol must authorize
    * the request itself.
    */
-  ownPage?(request: IncomingMessage, response: ServerResponse): boolean;
+  serveOwnHttp?(request: IncomingMessage, response: ServerResponse): boolean;
   /** Returns extra fields for the `/health` response. */
   health?(query: URLSearchParams): Readonly<Record<string, string>>;
   /** Returns the number of finished calls, by method and status name. */
@@ -72,7 +72,8 @@ export function combineHandlers(handlers: readonly ProtocolHandler[]): CombinedH
     call: (request, response, host) => claimant(request)?.call?.(request, response, host),
     serveHttp: (request, response) =>
       handlers.some((handler) => handler.serveHttp?.(request, response) === true),
-    ownPage: (request, response) => handlers.some((handler) => handler.ownPage?.(request, response) === true),
+    serveOwnHttp: (request, response) =>
+      handlers.some((handler) => handler.serveOwnHttp?.(request, response) === true),
     health: (query) => Object.assign({}, ...handlers.map((handler) => handler.health?.(query))),
     callCounts: () => handlers.flatMap((handler) => [...(handler.callCounts?.() ?? [])]),
     goAway: () => handlers.forEach((handler) => handler.goAway?.()),

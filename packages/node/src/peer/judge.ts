@@ -1,18 +1,18 @@
-// Decides from a peer's handshake (its *hello*) whether it counts as the member that it claims to be, or was started from
-// a copy of that member's disk (R27, R41). The functions are pure, and `PeerAdmission` acts on their verdicts.
+// Decides from a peer's handshake (its *hello*) whether it counts as the member that it claims to be (R27, R41). The
+// functions are pure, and `PeerAdmission` acts on their verdicts.
 //
-// A copy of a member's disk has that member's server id, so each process, or *incarnation*, also draws a run id. A member's
-// *recorded address* is the one in the cluster's configuration. Its *watermark* is the term and log index that the
-// others know it to have synced, and every handshake repeats it.
+// A *clone* is started from a copy of a member's disk, and so has that member's server id. Each *incarnation*, or process
+// of a node, therefore also draws a run id. A member's *recorded address* is the one in the cluster's configuration. Its
+// *watermark* is the term and log index that the others know it to have synced, and every handshake repeats it.
 //
-// - A *clone* calls while its member answers at the recorded address. It is refused, and its hello changes nothing.
-//   Once the member has echoed the clone's run id, both are proven to have lived at once, and the clone is told that it
-//   is a clone. The old machine of a moved member is a clone too.
+// - A clone that calls while its member answers at the recorded address is refused, and its hello changes nothing. Once
+//   the member has echoed the clone's run id, both are proven to have lived at once, and the clone is told what it is.
+//   The old machine of a moved member is a clone too.
 // - A member that *restarts after a power loss* looks like a clone until its old connection has ended. No echo comes,
-//   so it is never told that it is a clone.
-// - A *moved member* is admitted from any address while no other incarnation is connected. So is a clone that first calls then.
-//   It stays while it answers. Otherwise the incarnation at the recorded address takes its place, even if that was a clone.
-// - A stale disk is below its watermark. It stops for good when a member's handshake shows that.
+//   so it is never told that it is one.
+// - A *moved member* is admitted from any address while no other incarnation is connected, and so is a clone that first
+//   calls then. It stays while it answers. Otherwise whoever answers at the recorded address takes its place.
+// - A *stale disk* is below its watermark. Its node stops for good when a member's handshake shows that.
 import type { PeerIdentity } from "@raftkv/protocol/peer";
 
 /** What this node takes itself for. Only a member takes part in Raft, and serves clients. */
@@ -49,7 +49,7 @@ export interface Hello {
   readonly isFromRecordedAddress: boolean;
   /** Whether it comes from a command such as `recover`, which only asks. */
   readonly isCliProbe: boolean;
-  /** Whether the member has echoed this incarnation's id, and the incarnation has not answered at the recorded address since. */
+  /** Whether the member has echoed its run id, and it has not answered at the recorded address since. */
   readonly isProvenClone: boolean;
   readonly isBelowItsWatermark: boolean;
   /** Whether it says that this node is below its own watermark, or was removed. */
@@ -63,7 +63,7 @@ export type Verdict =
   | "defer"
   /** The caller gets this node's identity and watermarks, but nothing that it says counts. */
   | "answerOnly"
-  /** The incarnation is refused. Its member is asked to echo the incarnation's id, or is dialled in case the incarnation answers there. */
+  /** It is refused. Its member is asked to echo its run id, or the recorded address is dialled. */
   | "refuse"
   /** The incarnation is refused, and is told that it is a clone. */
   | "refuseAsClone";

@@ -57,7 +57,7 @@ export class OwnStanding {
     if (reason.cause === "clone" && address === recorded) this.changeRole("toldClone");
   }
 
-  /** Reports a node that incarnations in another cluster than this one (R33). */
+  /** Reports a node that runs in another cluster than this one (R33). */
   reportOtherCluster(name: string, peer: string, clusterId: string | null): void {
     const { formation, logger } = this.#options;
     if (!formation.formed || clusterId === null || clusterId === formation.record.clusterId) return;

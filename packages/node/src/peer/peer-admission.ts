@@ -1,14 +1,11 @@
-// Admits or refuses peers at their handshakes, so that only one process counts as each member (R41). A process is called
-// an *incarnation*, and what it says in a handshake is its *hello*. A *clone* is a second incarnation of a member, which was started from a
-// copy of that member's disk. A member's *recorded address* is the one in the cluster's configuration.
-//
-// `onHandshake` gathers the facts about a hello, asks judge.ts for a verdict, and carries that out. Two verdicts begin
-// an exchange that goes on in other methods.
+// Admits or refuses peers at their handshakes, so that only one process counts as each member (R41). `onHandshake`
+// gathers the facts about a hello, and carries out the verdict of judge.ts, which also defines the terms. Two verdicts
+// begin an exchange that goes on in other methods.
 //
 // A second incarnation of a connected member is proven to be a clone:
-// 1. `onHandshake` refuses the second incarnation, and pings the connected one with the second incarnation's id ("refuse").
-// 2. The connected incarnation sends that id back. Both have then lived at once, and `onEcho` notes the second as a clone.
-// 3. At its next hello, the second incarnation is told that it is a clone ("refuseAsClone").
+// 1. `onHandshake` refuses it, and pings the connected one with its run id ("refuse").
+// 2. The connected one sends that id back. Both have then lived at once, and `onEcho` notes the second as a clone.
+// 3. At its next hello, the second is told that it is a clone ("refuseAsClone").
 //
 // A hello can say that this node was removed or has lost data. If its member is out of reach, a clone may have sent it:
 // 1. `onHandshake` keeps the hello, and dials the member's recorded address ("defer"). Raft hears nothing meanwhile.
@@ -60,10 +57,7 @@ export class PeerAdmission implements LinkAdmission {
     this.standing = new OwnStanding(options);
   }
 
-  /**
-   * Returns whether this node heeds a peer, which it does unless another incarnation was admitted as the same member. It always
-   * heeds a peer that looks like a CLI probe, because nodes of version 0.1.0 look like that too.
-   */
+  /** Returns whether this node heeds a peer. It does unless another incarnation counts as the same member. */
   counts(peer: PeerIdentity): boolean {
     const admitted = this.#counted.get(peer.name);
     return isCliProbe(peer) || admitted === undefined || !isOtherIncarnation(peer, admitted);
@@ -104,7 +98,7 @@ export class PeerAdmission implements LinkAdmission {
         lanes?.control.hurry();
         return refusal(`it first asks who answers at the address of ${name}`);
       case "answerOnly":
-        // This second incarnation is either a CLI probe, or an outdated node that stops when it sees its watermark in the answer.
+        // This is either a CLI probe, or an outdated node that stops when it sees its watermark in the answer.
         // If it has called, `checkPeer` checks its cluster and name, but records nothing.
         // If this node has dialled it, it is refused, because no link may come up to it.
         return dialledAddress === null ? checkPeer(formation, peer) : refusal(otherCounts);
@@ -126,11 +120,11 @@ export class PeerAdmission implements LinkAdmission {
     if (verdict === "believe" && !hasMissedRemoval(formation.record, peer)) formation.overhear(peer);
   }
 
-  /** Notes that a member has sent back the id of a refused incarnation. Both have then lived at once, so that incarnation is a clone. */
+  /** Notes that a member has sent back the run id of a refused caller. Both have then lived at once, so that is a clone. */
   onEcho(name: string, runId: string): void {
-    // An echo from another address than the recorded one does not show which of the two incarnations is the copy.
+    // An echo from another address than the recorded one does not show which of the two is the clone.
     if (this.#options.links.get(name)?.lanes.control.presence.state === "elsewhere") return;
-    this.#provenClones = [...this.#provenClones, runId].slice(-PROVEN_COPIES_MAX);
+    this.#provenClones = [...this.#provenClones, runId].slice(-PROVEN_CLONES_MAX);
   }
 
   /** Decides what has waited for a member's control lane to come up, or to fail at the recorded address. */

@@ -97,7 +97,7 @@ export class PeerTransport {
         this.#admission.onHandshake(peer, null),
       onMisdirected: (peer) => this.#admission.onMisdirectedHello(peer),
       onGreeted: ({ lane, name }) => {
-        // A node that incarnations from a copied disk dials only while a member calls it, to ask whether it counts now (R41).
+        // A node that runs from a copied disk dials only while a member calls it, to ask whether it counts now (R41).
         if (lane === "control" && this.#isCalled) this.#admission.standing.changeRole("called");
         if (lane !== "forward") this.#links.get(name)?.lanes[lane].hurry();
       },
@@ -150,7 +150,7 @@ export class PeerTransport {
     this.#acceptor.cut((peer) => peer.clusterId === record.clusterId && isExcluded(peer));
   }
 
-  /** Closes all connections of a node that incarnations from a copied disk, so that the members dial the real one (R41). */
+  /** Closes all connections of a node that runs from a copied disk, so that the members dial the real one (R41). */
   #disconnect(): void {
     for (const [name, link] of this.#links) this.#moveOrDropLink(name, link, undefined);
     this.#nonMembers.greet([]);
@@ -356,7 +356,7 @@ export class PeerTransport {
         this.spaceReports.set(id, ping.report);
         return onSpaceReport();
       // A peer that meets a second process under our server id sends us that one's run id, and we send it back behind
-      // our own. This echo proves that both processes run at once, so the second one was started from a clone (R41).
+      // our own. This echo proves that both processes run at once, so the second one is a clone (R41).
       case "echoRequest":
         return this.#links.get(name)?.lanes.control.ping(Buffer.from(this.runId + ping.runId, "latin1"));
       case "echo":
@@ -371,7 +371,7 @@ export class PeerTransport {
   #incomingLost(peer: PeerHello): void {
     const isLate = peer.lane === "bulk" && !this.#acceptor.has(peer.serverId, "control");
     if (peer.lane !== "control" && !isLate) return;
-    // A node that incarnations from a copied disk stops dialling once no member calls it.
+    // A node that runs from a copied disk stops dialling once no member calls it.
     if (!this.#isCalled) this.#admission.standing.changeRole("callersGone");
     this.spaceReports.delete(peer.serverId);
     this.fitnessReports.delete(peer.serverId);

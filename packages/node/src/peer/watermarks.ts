@@ -28,7 +28,7 @@ export interface WatermarksOptions {
 }
 
 /**
- * Detects a data directory that was replaced by a stale disk (R27). A server's watermark has two parts: its last
+ * Detects a stale disk, which holds an older copy of the data directory (R27). A server's watermark has two parts: its last
  * synced term, and the index up to which its log is both synced and committed. No crash, truncation or snapshot can
  * lower either part. (The last log index can fall, when a later leader replaces an uncommitted suffix.)
  *

@@ -210,7 +210,7 @@ describe("httpRoutes", () => {
     };
     Object.assign(protocols, { page: serve("added") });
     expect(await ask("GET /extra")).to.equal("200 added");
-    Object.assign(protocols, { ownPage: serve("replaced") });
+    Object.assign(protocols, { serveOwnHttp: serve("replaced") });
     expect(await ask("GET /health")).to.equal("200 replaced");
   });
 

@@ -13,8 +13,8 @@ import { expect } from "chai";
 /** A protocol of an embedding program, whose pages happen to lie under /kv. */
 const ownPages = (): Protocol => ({
   handler: {
-    ownPage: ({ url }, response) => url === "/kv/own-page" && Boolean(response.end("own")),
-    page: ({ url }, response) => url === "/kv/page" && Boolean(response.end("page")),
+    serveOwnHttp: ({ url }, response) => url === "/kv/own-page" && Boolean(response.end("own")),
+    serveHttp: ({ url }, response) => url === "/kv/page" && Boolean(response.end("serveHttp")),
   },
 });
 
@@ -256,6 +256,6 @@ describe("/kv", () => {
 
   it("does not shadow an embedding program's pages under /kv", async () => {
     expect((await ask("GET /kv/own-page")).text).to.equal("own");
-    expect((await ask("GET /kv/page")).text).to.equal("page");
+    expect((await ask("GET /kv/page")).text).to.equal("serveHttp");
   });
 });

@@ -44,7 +44,7 @@ function setUp({ leads = true, wantsCertificates = false } = {}) {
     take: (_request: unknown, socket: FakeSocket) => relayIf(!leads, socket),
     takePage: (member: string, socket: FakeSocket) => relayIf(member !== "n1", socket),
   };
-  const pages = { serve: (socket: FakeSocket) => socket.write("page") };
+  const endpoints = { serve: (socket: FakeSocket) => socket.write("page") };
   const identity = () => ({
     clusterId: "own",
     nodeName: "n1",
@@ -62,7 +62,7 @@ function setUp({ leads = true, wantsCertificates = false } = {}) {
     standIn({
       address,
       dispatcher,
-      pages,
+      endpoints,
       relays,
       holders: INERT,
       ledger: INERT,

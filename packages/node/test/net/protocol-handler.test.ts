@@ -4,7 +4,7 @@ import { combineHandlers } from "../../dist/net/protocol-handler.js";
 import { requestWith, responseTo } from "../support/plain-parts.js";
 
 describe("combineHandlers", () => {
-  for (const hook of ["page", "ownPage"] as const)
+  for (const hook of ["serveHttp", "serveOwnHttp"] as const)
     it(`offers a request to each protocol's ${hook} until one answers it`, () => {
       const asked: string[] = [];
       const serving = (path: string) => ({

@@ -12,7 +12,7 @@ describe("a protocol that is added without a change to the node", () => {
 
   /** A second protocol with a single HTTP page. It shows that a node can host several protocols. */
   function spy(): Protocol {
-    return { handler: { page: ({ url }, response) => url === "/spy" && Boolean(response.end("here")) } };
+    return { handler: { serveHttp: ({ url }, response) => url === "/spy" && Boolean(response.end("here")) } };
   }
 
   /** Sends a GET, or a PUT if there is a body. `user` has the form "name:password". */

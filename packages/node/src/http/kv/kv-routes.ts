@@ -100,7 +100,7 @@ export class KvRoutes implements ProtocolHandler {
     const { options } = this.#service;
     // A program that embeds the node may have served these paths before `/kv` existed, so its endpoints take precedence.
     const { handler } = this.#address;
-    if (handler.ownPage(request, response)) return;
+    if (handler.serveOwnHttp(request, response)) return;
     const denial = guardKeys(request, options);
     if (denial !== null) throw new Refusal({ code: denial.code, message: denial.error });
     const login = await httpUser(request, this.#authority, options);

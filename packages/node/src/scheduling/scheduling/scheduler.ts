@@ -237,7 +237,7 @@ export class Scheduler {
   }
 
   /** Answers a request for an HTTP page. It gets a whole turn, since rendering the metrics takes milliseconds. */
-  page(answer: () => void): void {
+  serveHttp(answer: () => void): void {
     const begin = (): void => {
       this.#countInput(TURN_COST);
       answer();

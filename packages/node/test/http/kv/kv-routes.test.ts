@@ -40,7 +40,7 @@ function setUp() {
   const account = { whyNoRoom: (): string | null => null, take() {}, give() {} };
   const counted = { sentBytes: 0 };
   const address = {
-    handler: { ownPage: () => false, page: () => false },
+    handler: { serveOwnHttp: () => false, serveHttp: () => false },
     entered: new Map<object, object>(),
     monitored: new Set<object>(),
     kept: { account: () => account },
@@ -149,9 +149,9 @@ describe("KvRoutes", () => {
     expect(reads).to.have.length(0);
   });
 
-  it("leaves a request to the embedding program's own page", async () => {
+  it("leaves a request to the embedding program's own serveHttp", async () => {
     const { address, call, reads } = setUp();
-    address.handler.ownPage = () => true;
+    address.handler.serveOwnHttp = () => true;
     await call("GET");
     expect(reads).to.have.length(0);
   });
