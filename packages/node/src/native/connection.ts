@@ -35,7 +35,7 @@ import type { ClientAddress } from "../net/client-address.js";
 import type { KeptAccount } from "../scheduling/kept-bytes.js";
 import type { NativeSink } from "./watches.js";
 import type { Requester } from "./requester.js";
-import type { Scheduler, ThrottledSocket } from "../scheduling/scheduling/scheduler.js";
+import type { Scheduler, ThrottledSocket } from "../scheduling/scheduler.js";
 import { ClientAdmission, counted } from "../service/scheduling/client-admission.js";
 import type { RatedApplicant } from "../service/scheduling/client-admission.js";
 import { Meter } from "../service/vitals/load-ledger.js";

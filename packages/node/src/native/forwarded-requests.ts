@@ -3,7 +3,7 @@ import { InvariantViolation } from "raft-ts";
 import { Login } from "../auth/login.js";
 import { NOT_FORWARDED } from "../service/forward/forward-handler.js";
 import type { ForwardHandlerOptions, ForwardingMember } from "../service/forward/forward-handler.js";
-import type { Scheduler } from "../scheduling/scheduling/scheduler.js";
+import type { Scheduler } from "../scheduling/scheduler.js";
 import { ClientAdmission } from "../service/scheduling/client-admission.js";
 import type { NativeDispatcher } from "./dispatcher.js";
 import type { Requester } from "./requester.js";

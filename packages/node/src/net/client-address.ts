@@ -18,7 +18,7 @@ import { createHttpServer } from "./http-server.js";
 import { listen } from "./listen.js";
 import { combineHandlers } from "./protocol-handler.js";
 import type { CombinedHandler, ProtocolConnection, ProtocolHandler } from "./protocol-handler.js";
-import { Scheduler } from "../scheduling/scheduling/scheduler.js";
+import { Scheduler } from "../scheduling/scheduler.js";
 import type { LiveCertificates } from "./tls/live-certificates.js";
 
 /** A stopping node waits this long for clients to read their last replies. */

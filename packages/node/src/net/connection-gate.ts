@@ -5,7 +5,7 @@ import { Server as TlsServer } from "node:tls";
 import { CERTIFICATE_REFUSED, LinkProgress, WORDING } from "@raftkv/protocol";
 import { clearTimeout, performance, setTimeout } from "@raftkv/base/timers";
 import { drainAfterReply } from "./drain-upload.js";
-import type { Scheduler } from "../scheduling/scheduling/scheduler.js";
+import type { Scheduler } from "../scheduling/scheduler.js";
 import type { CombinedHandler, ProtocolHost } from "./protocol-handler.js";
 import { divertHttp2 } from "./preface.js";
 import { hasBody, refuseUpgrade } from "./refuse-upgrade.js";

@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { KeptBytes } from "../scheduling/kept-bytes.js";
 import type { MonitoredConnection } from "./connection-monitor.js";
-import type { ThrottledSocket } from "../scheduling/scheduling/scheduler.js";
+import type { ThrottledSocket } from "../scheduling/scheduler.js";
 
 /**
  * A protocol's hooks into the client address. If several protocols claim a connection or request, the first wins. A

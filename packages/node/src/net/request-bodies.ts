@@ -5,7 +5,7 @@ import type { ClientAddress } from "./client-address.js";
 import type { MonitoredConnection } from "./connection-monitor.js";
 import { JsonError, JsonReader } from "./json-reader.js";
 import type { JsonLimits } from "./json-reader.js";
-import type { ThrottledSocket } from "../scheduling/scheduling/scheduler.js";
+import type { ThrottledSocket } from "../scheduling/scheduler.js";
 
 /** One sender's bodies may hold this part of `--max-partial-bytes`, so that they displace nobody else's. */
 const SHARE_OF_SENDER = 1 / 4;

@@ -16,7 +16,7 @@ import type { RequestRefusal } from "../base/refusals.js";
 import type { Timings } from "../base/timings.js";
 import type { ServingData, ServingGroup } from "../group/serving.js";
 import type { KeptAccount, KeptBytes } from "../scheduling/kept-bytes.js";
-import type { Scheduler } from "../scheduling/scheduling/scheduler.js";
+import type { Scheduler } from "../scheduling/scheduler.js";
 import { RequestCall, WriteCall, decodedReply } from "./forward/call.js";
 import type { Caller } from "./forward/call.js";
 import type { Forwarder } from "./forward/forwarder.js";

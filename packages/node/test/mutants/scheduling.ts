@@ -2,10 +2,10 @@ import { mutantsIn } from "@raftkv/kit";
 import type { Mutant } from "@raftkv/kit";
 
 const TESTS = "service/scheduling/client-admission";
-const queue = mutantsIn("scheduling/scheduling/fair-queue.ts", TESTS);
-const anticipation = mutantsIn("scheduling/scheduling/anticipation.ts", TESTS);
-const scheduler = mutantsIn("scheduling/scheduling/scheduler.ts", TESTS);
-const active = mutantsIn("scheduling/scheduling/active-clients.ts", TESTS);
+const queue = mutantsIn("scheduling/fair-queue.ts", TESTS);
+const anticipation = mutantsIn("scheduling/anticipation.ts", TESTS);
+const scheduler = mutantsIn("scheduling/scheduler.ts", TESTS);
+const active = mutantsIn("scheduling/active-clients.ts", TESTS);
 const admission = mutantsIn("service/scheduling/client-admission.ts", TESTS);
 
 /** Errors in whose work begins next, and when: unfair shares, lost wake-ups, leaked counts and needless waits. */

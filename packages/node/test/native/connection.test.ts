@@ -12,7 +12,7 @@ import {
   putRequest,
 } from "@raftkv/protocol";
 import { expect } from "chai";
-import { Scheduler } from "../../dist/scheduling/scheduling/scheduler.js";
+import { Scheduler } from "../../dist/scheduling/scheduler.js";
 import { WebSocket } from "ws";
 import { Login } from "../../dist/auth/login.js";
 import { ClientConnection } from "../../dist/native/connection.js";

@@ -3,7 +3,7 @@ import { standIn, until } from "@raftkv/kit";
 import { CLIENT_PATH, DEFAULT_LIMITS, RELAY_HEADER, encodeHello } from "@raftkv/protocol";
 import { PEER_PATH } from "@raftkv/protocol/peer";
 import { expect } from "chai";
-import { Scheduler } from "../../dist/scheduling/scheduling/scheduler.js";
+import { Scheduler } from "../../dist/scheduling/scheduler.js";
 import type { Socket } from "node:net";
 import { originOfSocket } from "../../dist/auth/login.js";
 import { NativeListener } from "../../dist/native/listener.js";

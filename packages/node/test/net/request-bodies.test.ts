@@ -5,7 +5,7 @@ import { expect } from "chai";
 import { RequestBodies } from "../../dist/net/request-bodies.js";
 import { responseTo } from "../support/plain-parts.js";
 import type { MonitoredConnection } from "../../dist/net/connection-monitor.js";
-import type { ThrottledSocket } from "../../dist/scheduling/scheduling/scheduler.js";
+import type { ThrottledSocket } from "../../dist/scheduling/scheduler.js";
 
 class FakeRequest extends IncomingMessage {
   constructor() {

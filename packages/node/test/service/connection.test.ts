@@ -1,7 +1,7 @@
 import type { CommandResult } from "@raftkv/fsm";
 import { standIn } from "@raftkv/kit";
 import { expect } from "chai";
-import { Scheduler } from "../../dist/scheduling/scheduling/scheduler.js";
+import { Scheduler } from "../../dist/scheduling/scheduler.js";
 import { nextTurn } from "@raftkv/base/timers";
 import { Op, REPLY_ERROR } from "@raftkv/protocol";
 import { ClientState, Connection } from "../../dist/service/connection.js";

@@ -13,7 +13,7 @@ import type { ForwardingGroup } from "../../dist/service/forward/forward-handler
 import { Forwarder } from "../../dist/service/forward/forwarder.js";
 import type { ForwardingOptions } from "../../dist/service/forward/forwarding.js";
 import { refusalReply } from "../../dist/service/refusals.js";
-import { Scheduler } from "../../dist/scheduling/scheduling/scheduler.js";
+import { Scheduler } from "../../dist/scheduling/scheduler.js";
 import { put } from "./service-calls.js";
 
 /** The first call that a forwarder sends for a write opens its session. */

@@ -12,7 +12,7 @@ import type {
   TxnRequest,
   WireReply,
 } from "@raftkv/protocol";
-import { Scheduler } from "../../dist/scheduling/scheduling/scheduler.js";
+import { Scheduler } from "../../dist/scheduling/scheduler.js";
 import { ClientAdmission } from "../../dist/service/scheduling/client-admission.js";
 import { Login } from "../../dist/auth/login.js";
 import type { RequestRefusal } from "../../dist/base/refusals.js";

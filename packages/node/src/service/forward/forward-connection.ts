@@ -5,7 +5,7 @@ import { decodeForwardCalls, encodeForwardAnswers } from "@raftkv/protocol/peer"
 import type { WireReply } from "@raftkv/protocol";
 import { performance } from "@raftkv/base/timers";
 import { refusalReply } from "../refusals.js";
-import type { Scheduler } from "../../scheduling/scheduling/scheduler.js";
+import type { Scheduler } from "../../scheduling/scheduler.js";
 import type { RequestRefusal } from "../../base/refusals.js";
 import { unavailable } from "../../base/refusals.js";
 import type { ReplyChannel } from "../../peer/acceptor.js";

@@ -2,7 +2,7 @@ import { ByteReader, readResult } from "@raftkv/fsm";
 import { ProtocolError } from "@raftkv/protocol";
 import { decodeForwardAnswers } from "@raftkv/protocol/peer";
 import { delay, setImmediate } from "@raftkv/base/timers";
-import type { Scheduler } from "../../scheduling/scheduling/scheduler.js";
+import type { Scheduler } from "../../scheduling/scheduler.js";
 import type { ReplyChannel } from "../../peer/acceptor.js";
 import type { ForwardEnds } from "../../peer/forward-lane.js";
 import { ForwardConnection } from "./forward-connection.js";

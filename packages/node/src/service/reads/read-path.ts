@@ -9,7 +9,7 @@ import { whyReceiving, readRefusal, readableData } from "../../group/serving.js"
 import type { ServingData, ServingGroup } from "../../group/serving.js";
 import type { ReadSubject } from "../../group/reads/unapplied-entries.js";
 import { isStoreGone } from "../../group/upkeep/store-gone.js";
-import type { RunningRead } from "../../scheduling/scheduling/scheduler.js";
+import type { RunningRead } from "../../scheduling/scheduler.js";
 import { revisionRefusal } from "../refusals.js";
 import type { ClientAdmission } from "../scheduling/client-admission.js";
 

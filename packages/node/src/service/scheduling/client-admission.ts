@@ -1,10 +1,10 @@
 import { performance } from "@raftkv/base/timers";
 import type { RequestRefusal } from "../../base/refusals.js";
-import { Activity, LIGHT_COST } from "../../scheduling/scheduling/active-clients.js";
-import { Account } from "../../scheduling/scheduling/counters.js";
-import { Flow } from "../../scheduling/scheduling/fair-queue.js";
-import { HEAVY_COST, LARGE_COST, REQUEST_COST } from "../../scheduling/scheduling/scheduler.js";
-import type { RunningRead, Scheduler } from "../../scheduling/scheduling/scheduler.js";
+import { Activity, LIGHT_COST } from "../../scheduling/active-clients.js";
+import { Account } from "../../scheduling/counters.js";
+import { Flow } from "../../scheduling/fair-queue.js";
+import { HEAVY_COST, LARGE_COST, REQUEST_COST } from "../../scheduling/scheduler.js";
+import type { RunningRead, Scheduler } from "../../scheduling/scheduler.js";
 import type { PendingCall } from "../time-left.js";
 import type { UserRate } from "./user-rate.js";
 

@@ -7,7 +7,7 @@ import { prefixRange, singleKey } from "@raftkv/base";
 import type { Limits, Reply } from "@raftkv/protocol";
 import { nextTurn } from "@raftkv/base/timers";
 import { expect } from "chai";
-import { Scheduler } from "../../../dist/scheduling/scheduling/scheduler.js";
+import { Scheduler } from "../../../dist/scheduling/scheduler.js";
 import { ClientAdmission } from "../../../dist/service/scheduling/client-admission.js";
 import { TIMELESS_PERMIT } from "../../../dist/group/reads/pending-reads.js";
 import type { ReadOperation, ReadsOptions } from "../../../dist/native/reads/reads.js";

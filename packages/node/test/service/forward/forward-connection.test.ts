@@ -2,7 +2,7 @@ import { expect } from "chai";
 import type { Command } from "@raftkv/fsm";
 import { decodeForwardAnswers, decodeForwardCalls, encodeForwardCalls } from "@raftkv/protocol/peer";
 import type { PackedFrame } from "@raftkv/protocol";
-import { Scheduler } from "../../../dist/scheduling/scheduling/scheduler.js";
+import { Scheduler } from "../../../dist/scheduling/scheduler.js";
 import { ForwardConnection } from "../../../dist/service/forward/forward-connection.js";
 import { repliesIn } from "../../../dist/service/forward/call.js";
 import { callsFrame } from "../../../dist/service/forward/calls-frame.js";

@@ -7,7 +7,7 @@ import { expect } from "chai";
 import type { LogProposal } from "../../../dist/group/writes/log-proposal.js";
 import { WriteCall } from "../../../dist/service/forward/call.js";
 import { Forwarding } from "../../../dist/service/forward/forwarding.js";
-import { Scheduler } from "../../../dist/scheduling/scheduling/scheduler.js";
+import { Scheduler } from "../../../dist/scheduling/scheduler.js";
 import { forwardingOptions } from "../../support/forwarding-member.js";
 
 /** Any result will do, since it is only carried back to the follower. */

@@ -3,7 +3,7 @@ import { stopClock } from "@raftkv/kit";
 import { expect } from "chai";
 import { setImmediate } from "node:timers/promises";
 import { CompactedError, StoreClosedError } from "@raftkv/store";
-import { Scheduler } from "../../../dist/scheduling/scheduling/scheduler.js";
+import { Scheduler } from "../../../dist/scheduling/scheduler.js";
 import { ClientAdmission } from "../../../dist/service/scheduling/client-admission.js";
 import { Timings } from "../../../dist/base/timings.js";
 import type { ServingGroup } from "../../../dist/group/serving.js";

@@ -1,8 +1,8 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
-import { Scheduler } from "../../../dist/scheduling/scheduling/scheduler.js";
-import type { RunningRead } from "../../../dist/scheduling/scheduling/scheduler.js";
+import { Scheduler } from "../../../dist/scheduling/scheduler.js";
+import type { RunningRead } from "../../../dist/scheduling/scheduler.js";
 import { ClientAdmission, counted } from "../../../dist/service/scheduling/client-admission.js";
 
 const KIB = 1024;

@@ -5,7 +5,7 @@ import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
 import type { ClientAddress } from "../../../dist/net/client-address.js";
 import type { ProtocolHandler } from "../../../dist/net/protocol-handler.js";
-import type { Scheduler } from "../../../dist/scheduling/scheduling/scheduler.js";
+import type { Scheduler } from "../../../dist/scheduling/scheduler.js";
 
 const STEPS = 120;
 /** Every request has met its deadline after this time. */
