@@ -135,10 +135,16 @@ export class Callers {
       output: [out.fd, err.fd] as const,
     };
     const child = new Child(["/bin/sh", "-c", ...script], this.#context, options);
-    const ended = child.run().finally(async () => {
-      await Promise.all([...new Set([out, err])].map((tap) => tap.finish()));
-      this.#running.delete(child);
-    });
+    const finish = () => Promise.all([...new Set([out, err])].map((tap) => tap.finish()));
+    const run = async (): Promise<number> => {
+      try {
+        return await child.run();
+      } finally {
+        await finish();
+        this.#running.delete(child);
+      }
+    };
+    const ended = run();
     this.#running.set(child, ended);
     return child;
   }

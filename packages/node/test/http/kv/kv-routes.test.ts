@@ -158,7 +158,7 @@ describe("KvRoutes", () => {
 
   it("leaves only root's GET to the program's other pages", async () => {
     const { address, authority, call, reads, writes } = setUp();
-    address.handler.page = () => true;
+    address.handler.serveHttp = () => true;
     await call("GET");
     expect(reads).to.have.length(0);
     await call("PUT");
