@@ -7,7 +7,7 @@ import { requireLatest, withBackup } from "../../input/backup-source.js";
 import type { BackupArguments } from "../../input/backup-source.js";
 import { rangeOrAll } from "../../input/key-arguments.js";
 import type { OptionalKeyArguments } from "../../input/key-arguments.js";
-import { parsePastMoment, shownMoment } from "../../input/moment.js";
+import { parsePastTimestamp, shownTimestamp } from "../../input/timestamp.js";
 import { bytesFields, sayChunk } from "../../output/output.js";
 import { authorText, changeText } from "../kv/history.js";
 
@@ -31,7 +31,7 @@ export async function changes(context: Context, argv: ChangesArguments): Promise
   const { key } = argv;
 
   const range = spanOf(rangeOrAll(argv));
-  const since = argv.since === undefined ? null : parsePastMoment("--since", argv.since);
+  const since = argv.since === undefined ? null : parsePastTimestamp("--since", argv.since);
   const query = { range, sinceMs: since?.getTime() ?? 0, isDeleted: argv.deleted };
   let count = 0;
   await withBackup(context, argv, { doing: "replaying", point: null }, async (opened) => {

@@ -13,7 +13,7 @@ import type { Encodings } from "../../input/key-value-text.js";
 import { argumentBytes, shownBytes, textArgument } from "../../input/byte-text.js";
 import type { Encoding } from "../../input/byte-text.js";
 import type { OptionalKeyArguments } from "../../input/key-arguments.js";
-import { parsePastMoment, shownMoment } from "../../input/moment.js";
+import { parsePastTimestamp, shownTimestamp } from "../../input/timestamp.js";
 import { wholeNumber } from "../../input/numbers.js";
 import { flagOption, textOption } from "../../input/shared-options.js";
 import { bytesFields, printNote, sayJson, sayTable } from "../../output/output.js";

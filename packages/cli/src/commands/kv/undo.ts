@@ -9,7 +9,12 @@ import { textArgument } from "../../input/byte-text.js";
 import type { Encoding } from "../../input/byte-text.js";
 import { KEY_OR_ALL, keysOf, rangeOrAll } from "../../input/key-arguments.js";
 import type { KeyArguments, OptionalKeyArguments } from "../../input/key-arguments.js";
-import { meansYesterday, parseLastMoment, parsePastMoment, shownMoment } from "../../input/moment.js";
+import {
+  meansYesterday,
+  parseLastTimestamp,
+  parsePastTimestamp,
+  shownTimestamp,
+} from "../../input/timestamp.js";
 import { wholeNumber } from "../../input/numbers.js";
 import { flagOption, requiredOperand, textOption } from "../../input/shared-options.js";
 import { Progress, throttled } from "../../output/progress-lines.js";
