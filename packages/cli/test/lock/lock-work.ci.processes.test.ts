@@ -354,7 +354,7 @@ describe("raftkv lock and what its command starts", () => {
       start(["env", mark, "sh", "-c", `${WORK}; true`], {}),
     ];
     const [bystander, work] = [await other.pid("work"), await run.pid("work")];
-    const order = { held: [], untilMs: 0, graceMs: PATIENCE_MS, sentSigterm: false };
+    const order = { held: [], untilMs: 0, killAtMs: 0, graceMs: PATIENCE_MS, sentSigterm: false };
     guard.send({ ...order, work: { mark, sharedSession: null } });
     await run.until("the work ends", () => !isRunning(work));
     expect(isRunning(bystander)).to.equal(true);

@@ -73,8 +73,7 @@ async function findByMark(plan: JobPlan): Promise<JobIdentity | null> {
 
 async function killAfterGrace(job: Job, service: Service | null, order: GuardOrder): Promise<void> {
   const { graceMs } = order;
-  // The order of an older raftkv has only one deadline.
-  const killAtMs = order.killAtMs ?? order.untilMs ?? Infinity;
+  const killAtMs = order.killAtMs ?? Infinity;
   let graceEndMs = machineMs() + graceMs;
   while (!job.isOver()) {
     const isLate = machineMs() >= graceEndMs;
