@@ -103,6 +103,7 @@ export type { WatchEvent } from "./watch/event-batch.js";
 export type { Bytes, KindOf } from "./base/bytes.js";
 export type { Range } from "./model/key-range.js";
 export type { ConnectOptions, DeleteOptions, GetOptions, RequestOptions } from "./options/options.js";
+export type { ListOptions, Listing } from "./kv/listing.js";
 export type { CountOptions, RangeOptions, RangeResult } from "./kv/range-query.js";
 export type { Catalog, DeleteResult, IncrementResult, LeaseStatus, PutResult } from "./model/results.js";
 export type { TlsOptions } from "./options/tls-options.js";

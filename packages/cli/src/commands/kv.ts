@@ -4,6 +4,7 @@ import { delCommand } from "./kv/del.js";
 import { getCommand } from "./kv/get.js";
 import { historyCommand } from "./kv/history.js";
 import { incrCommand } from "./kv/incr.js";
+import { lsCommand } from "./kv/ls.js";
 import { putCommand } from "./kv/put.js";
 import { rangeCommand } from "./kv/range.js";
 import { revertCommand } from "./kv/revert.js";
@@ -13,8 +14,8 @@ import { usageCommand } from "./kv/usage.js";
 import { watchCommand } from "./kv/watch.js";
 
 export function register(parser: Argv, chosen: Chosen): Argv {
-  const commands = [putCommand, getCommand, delCommand, incrCommand, rangeCommand, watchCommand, txnCommand];
-  commands.push(historyCommand, undoCommand, undeleteCommand, revertCommand, usageCommand);
+  const commands = [putCommand, getCommand, delCommand, incrCommand, lsCommand, rangeCommand, watchCommand];
+  commands.push(txnCommand, historyCommand, undoCommand, undeleteCommand, revertCommand, usageCommand);
   let built = parser.usage("$0 kv <command>\n\nReads, writes and watches keys.");
   for (const command of commands) built = command(built, chosen);
   return built;

@@ -1,3 +1,4 @@
+import type { NodeStatus } from "@raftkv/node";
 import type { Argv } from "yargs";
 import type { Chosen, Context, ExitCode, Heading } from "@raftkv/base/command";
 import { EXIT } from "@raftkv/base/command";
@@ -14,9 +15,15 @@ import { nodeAccess, unavailable } from "../connect/node-access.js";
 const HEADS = ["name", "client", "role", "term", "commit", "applied", "revision", "hash"];
 const HASH_DIGITS = 16;
 
+/** Raft calls a member without a vote a follower too. */
+function isLearner({ failure, members, serverId, voting }: NodeStatus): boolean {
+  return !voting && failure === null && members.some((member) => member.serverId === serverId);
+}
+
 function cells({ name, endpoint, status }: NodeRow, hashDigits: number): readonly Cell[] {
   if (status === null) return [name, endpoint, "unreachable", null, null, null, null, null];
-  const { role, term, commitIndex, appliedIndex, revision, hash, hashRevision } = status;
+  const role = isLearner(status) ? "learner" : status.role;
+  const { term, commitIndex, appliedIndex, revision, hash, hashRevision } = status;
   return [
     name,
     endpoint,
@@ -32,13 +39,18 @@ function cells({ name, endpoint, status }: NodeRow, hashDigits: number): readonl
 
 /**
  * The sync mode is shown only if a node uses `sync`. Showing the default, `nosync`, would wrongly suggest that writes
- * are not durable, although the log is always synced.
+ * are not durable, although the log is always synced. The versions are shown while they differ.
  */
 async function sayRows(context: Context, rows: readonly NodeRow[]): Promise<void> {
   const hasMode = rows.some(({ status }) => status?.fsmSyncMode === "sync");
+  const isMixed = new Set(rows.flatMap(({ status }) => status?.version ?? [])).size > 1;
   const table = (modeHead: string, hashDigits: number): [readonly string[], Cell[][]] => [
-    hasMode ? [...HEADS, modeHead] : HEADS,
-    rows.map((row) => [...cells(row, hashDigits), ...(hasMode ? [row.status?.fsmSyncMode] : [])]),
+    [...HEADS, ...(hasMode ? [modeHead] : []), ...(isMixed ? ["version"] : [])],
+    rows.map((row) => [
+      ...cells(row, hashDigits),
+      ...(hasMode ? [row.status?.fsmSyncMode] : []),
+      ...(isMixed ? [row.status?.version] : []),
+    ]),
   ];
   const whole = table("fsm_sync_mode", HASH_DIGITS);
   if (fitsTerminal(context, ...whole)) await sayTable(context, ...whole);
@@ -54,6 +66,7 @@ function json({ name, endpoint, reachable, reason, status }: NodeRow) {
     reason,
     role: status?.role ?? null,
     witness: status?.witness ?? null,
+    learner: status && isLearner(status),
     term: status?.term ?? null,
     leader: status?.leader ?? null,
     commit: status?.commitIndex ?? null,

@@ -1,8 +1,9 @@
 // Rewords the usage errors of yargs, which can be told apart only by their messages.
+import { nearestName } from "@raftkv/client/internal/names";
 import { unescapeText } from "./arguments.js";
 
 /** The `kv` subcommands, which users of other tools may type as top-level commands. */
-const KEY_COMMANDS = new Set(["put", "get", "del", "incr", "range", "watch", "txn"]);
+const KEY_COMMANDS = new Set(["put", "get", "del", "incr", "ls", "range", "watch", "txn"]);
 /** The options of `kv range` that etcdctl accepts on `get`. */
 const RANGE_OPTIONS = new Set("--prefix --from-key --limit --keys-only --count-only --order".split(" "));
 /** After `--`, these commands take another program's command line. All others take operands. */
@@ -36,7 +37,10 @@ export function explainUnknown(unknown: string, command: string, help: string): 
   const subcommands = listedCommands(command, help);
   // After an unknown command the other arguments are meaningless, so only the command is reported.
   if (positional !== undefined && subcommands.length > 0) {
-    return `unknown command: ${positional}${hintFor(command, positional) ?? `; use ${oneOf(subcommands)}`}`;
+    const nearest = nearestName(positional, subcommands);
+    const others = command === "raftkv" ? "see `raftkv --help`" : `use ${oneOf(subcommands)}`;
+    const advice = nearest === null ? others : `did you mean \`${command} ${nearest}\`?`;
+    return `unknown command: ${positional}${hintFor(command, positional) ?? `; ${advice}`}`;
   }
   if (positional !== undefined && SETS_PASSWORD.test(command))
     return "too many arguments: enter the password at the prompt, or use --new-password-file";

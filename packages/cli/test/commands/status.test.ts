@@ -67,6 +67,43 @@ describe("raftkv status", () => {
     expect(lines.map((line) => line.split(/ +/)[8])).to.deep.equal(["FSM_SYNC_MODE", "-", "nosync", "sync"]);
   });
 
+  it("shows the versions only while they differ, and calls a member without a vote a learner", async () => {
+    const members = ["n1", "n2"].map((name) => ({ name, serverId: name, client: null }));
+    const shown = async (second: object): Promise<string[][]> => {
+      const statuses = [{ name: "n1" }, { name: "n2", role: "follower", ...second }];
+      const started = await Promise.all(
+        statuses.map((own) =>
+          start((_, response) =>
+            answerJson(
+              response,
+              200,
+              statusOf({
+                members,
+                serverId: own.name,
+                voting: true,
+                failure: null,
+                version: "0.13.0",
+                ...own,
+              }),
+            ),
+          ),
+        ),
+      );
+      const { out } = await raftkv(["status", "--endpoints", started.map(({ endpoint }) => endpoint).join()]);
+      return out
+        .toString()
+        .trimEnd()
+        .split("\n")
+        .map((line) => line.split(/ +/).filter((_, at) => at === 2 || at > 7));
+    };
+    expect(await shown({})).to.deep.equal([["ROLE"], ["leader"], ["follower"]]);
+    expect(await shown({ voting: false, version: "0.12.0" })).to.deep.equal([
+      ["ROLE", "VERSION"],
+      ["leader", "0.13.0"],
+      ["learner", "0.12.0"],
+    ]);
+  });
+
   it("fits a terminal of 80 columns, and leaves no figure out", async () => {
     for (const [name, commitIndex] of [
       ["n1", 12],

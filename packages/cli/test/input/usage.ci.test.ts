@@ -159,14 +159,15 @@ describe("raftkv node start --check", () => {
 describe("a wrong command line exits with 2 and says what is wrong:", () => {
   const wrong: readonly (readonly [string, RegExp])[] = [
     ["", /missing command: use cluster, node, kv, .* or completion/],
-    ["nope", /unknown command: nope; use cluster, node, kv, .* or completion/],
+    ["xyzzy", /unknown command: xyzzy; see `raftkv --help`/],
+    ["stauts", /unknown command: stauts; did you mean `raftkv status`\?/],
     [
       "kv",
-      /kv needs a command: put, get, del, incr, range, watch, txn, history, undo, undelete, revert or usage/,
+      /kv needs a command: put, get, del, incr, ls, range, watch, txn, history, undo, undelete, revert or usage/,
     ],
     [
       "kv nope",
-      /unknown command: nope; use put, get, del, incr, range, watch, txn, history, undo, undelete, revert or usage/,
+      /unknown command: nope; use put, get, del, incr, ls, range, watch, txn, history, undo, undelete, revert or usage/,
     ],
     ["node stop now", /unknown command: stop; use start/],
     ["kv put", /KEY and VALUE are missing: raftkv kv put <key> <value>/],

@@ -19,6 +19,8 @@ import type {
 import { NO_OPTIONS } from "../options/option-names.js";
 import { REQUEST_OPTIONS, toMilliseconds, toSignal } from "../options/options.js";
 import type { DeleteOptions, GetOptions, RequestOptions, Settings } from "../options/options.js";
+import { listLevel } from "./listing.js";
+import type { ListOptions, Listing } from "./listing.js";
 import { RangeReader } from "./range-query.js";
 import type { CountOptions, RangeOptions, RangeResult } from "./range-query.js";
 import type { Requests } from "../requests/requests.js";
@@ -185,6 +187,14 @@ export class KeyValueClient {
       ({ revision, more } = page);
     }
     return { revision, entries: entries as KeyValue<KindOf<K>>[], more };
+  }
+
+  /**
+   * Lists the keys and folders directly below a prefix, in key order and at one revision. A folder is a longer prefix
+   * that ends at the next slash. The records of streams are left out. Fails like `range`.
+   */
+  list<K extends Bytes>(prefix: K, options: ListOptions = NO_OPTIONS): Promise<Listing<KindOf<K>>> {
+    return listLevel(this.#ranges, prefix, options) as Promise<Listing<KindOf<K>>>;
   }
 
   /** Counts the keys in a range. Fails like `get`. */

@@ -72,10 +72,12 @@ export class RangeReader {
     this.#settings = settings;
   }
 
+  /** @param isContinued whether an earlier read has given `options.revision`. */
   async *pages(
     method: string,
     keys: Range,
     options: RangeOptions,
+    isContinued = false,
   ): AsyncGenerator<FoundPage, void, undefined> {
     refuseSingleKey(method, keys);
     checkKeysAndOptions(method, keys, RANGE_OPTIONS, options);
@@ -100,7 +102,7 @@ export class RangeReader {
         // The library's own callers set this symbol for a read that the leader must serve.
         AT_LEADER in Object(options),
       );
-      const isFirstPage: boolean = unreadRange === range;
+      const isFirstPage: boolean = unreadRange === range && !isContinued;
       const rawPage: FoundPage = await (isFirstPage
         ? this.#page(call, timeoutMs, signal)
         : this.#nextPage(call, timeoutMs, signal));

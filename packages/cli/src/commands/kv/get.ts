@@ -7,10 +7,11 @@ import { keyValueJson } from "../../input/key-value-text.js";
 import { readPointOf, revisionOf } from "../../connect/read-point.js";
 import { sayBytes, sayJson } from "../../output/output.js";
 import { clusterOptions } from "../../input/shared-options.js";
+import { folderHint } from "./ls.js";
 import { KEY, encodingOptions, readOptions } from "./options.js";
 
-export function keyNotFound(): CliError {
-  return new CliError("KEY_NOT_FOUND", EXIT.negative, "key not found");
+export function keyNotFound(hint: string | null = null): CliError {
+  return new CliError("KEY_NOT_FOUND", EXIT.negative, `key not found${hint === null ? "" : `, but ${hint}`}`);
 }
 
 export function getCommand(parser: Argv, chosen: Chosen): Argv {
@@ -28,10 +29,12 @@ export function getCommand(parser: Argv, chosen: Chosen): Argv {
       const key = argumentBytes("KEY", argv.key, argv.keyEncoding);
       const point = readPointOf(argv);
       const { consistency } = argv;
-      const found = await withClient(context, argv, async (client, timeoutMs) =>
-        client.get(key, { consistency, revision: await revisionOf(context, client, point), timeoutMs }),
-      );
-      if (found === null) throw keyNotFound();
+      const found = await withClient(context, argv, async (client, timeoutMs) => {
+        const options = { consistency, revision: await revisionOf(context, client, point), timeoutMs };
+        const kv = await client.get(key, options);
+        if (kv === null) throw keyNotFound(await folderHint(context, client, key, argv, options));
+        return kv;
+      });
       if (argv.json) sayJson(context, keyValueJson(found));
       else sayBytes(context, encodedBytes(found.value, argv.valueEncoding));
       return EXIT.done;

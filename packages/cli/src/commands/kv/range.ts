@@ -1,3 +1,4 @@
+import { isSingleKey } from "@raftkv/base";
 import type { Client, RangeOptions, RangeResult } from "@raftkv/client";
 import type { Argv } from "yargs";
 import type { Chosen, Context, ExitCode, Output } from "@raftkv/base/command";
@@ -15,6 +16,7 @@ import { wholeNumber } from "../../input/numbers.js";
 import { say, sayChunk, sayJson, sayTable } from "../../output/output.js";
 import { flagOption, textOption } from "../../input/shared-options.js";
 import { countOrdinary, ordinaryPages, spanOf, streamsIn } from "../../export/chunks.js";
+import { folderHint } from "./ls.js";
 import { CHUNKS, rangeOptions, readOptions } from "./options.js";
 
 interface RangeArguments extends ClusterOptions, OptionalKeyArguments, Encodings, ReadPointArguments {
@@ -44,13 +46,16 @@ async function sayRows(context: Context, rows: readonly FoundKey[], argv: RangeA
   if (rows.length > 0) await sayTable(context, heads, cells);
 }
 
+/** Returns whether there was any key. */
 async function sayAll(
   context: Context,
   keyValues: AsyncIterable<FoundKey>,
   argv: RangeArguments,
-): Promise<void> {
+): Promise<boolean> {
   let rows: FoundKey[] = [];
+  let isFound = false;
   for await (const kv of keyValues) {
+    isFound = true;
     if (context.out.isTTY !== true) {
       await sayChunk(
         context,
@@ -62,6 +67,7 @@ async function sayAll(
     }
   }
   await sayRows(context, rows, argv);
+  return isFound;
 }
 
 /** Prints the keys or their count. "Ordinary" keys are all but the chunks, which hold the records of streams. */
@@ -80,8 +86,15 @@ async function printRange(context: Context, client: Client, options: RangeOption
     return;
   }
   const pages = ordinaryPages(client, keys, streams, { ...options, pageSize: PAGE_KEYS });
-  if (argv.json) await sayRangePages(context, pages);
-  else await sayAll(context, entriesOf(pages), argv);
+  if (argv.json) return sayRangePages(context, pages);
+  const isFound = await sayAll(context, entriesOf(pages), argv);
+  if (isFound || !isSingleKey(keys)) return;
+  const hint = await folderHint(context, client, Buffer.from(keys.start), argv, {
+    consistency,
+    revision,
+    timeoutMs,
+  });
+  if (hint !== null) context.err.write(`there is no such key, so add --prefix; ${hint}\n`);
 }
 
 async function* entriesOf(

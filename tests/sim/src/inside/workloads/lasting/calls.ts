@@ -38,7 +38,7 @@ type Brief =
       | "stm" | "json" | "stream" | "streams" | "queue" | "queues" | "revokeLease" | "leaseStatus" | "leases"
       | "election" | "namespace" | "history" | "revisionAt" | "undo" | "undelete" | "revert" | "compact"
       | "raiseRevision" | "usage" | "clients" | "catalog" | "changeCatalog" | "close" | "put" | "get" | "increment"
-      | "touch" | "timeToLive" | "expiringKeys" | "delete" | "range" | "rangePages" | "getRange" | "count" | "txn"}`
+      | "touch" | "timeToLive" | "expiringKeys" | "delete" | "range" | "rangePages" | "getRange" | "list" | "count" | "txn"}`
   | `stream.${"create" | "append" | "info" | "tail" | "lag" | "trim" | "fence" | "delete"}`
   | `queue.${
       | "add" | "job" | "counts" | "status" | "get" | "list" | "dead" | "retry" | "retryAll" | "promote" | "remove"

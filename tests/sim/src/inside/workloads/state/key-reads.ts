@@ -73,6 +73,24 @@ function readSelection({ examiner, ledger, random, requests }: History, client: 
     };
     return examiner.read({ key, ...options }, send, kv, since(isStale));
   }
+  if (skipStreams && random.chance(0.3)) {
+    const prefix = random.pick([PREFIX, `${PREFIX}a`, `${PREFIX}b/`]);
+    const level = expected(get({ prefix }), ({ entries }, at) => {
+      const names = entries.map(({ key }) =>
+        Buffer.from(key).toString().slice(prefix.length).replace(/\/.*/, "/"),
+      );
+      return {
+        revision: at,
+        entries: [...new Set(names)].map((name) => ({ key: prefix + name, isFolder: name.endsWith("/") })),
+      };
+    });
+    // A later page fails if its revision has been compacted meanwhile.
+    const send = () =>
+      client.list(prefix, options).catch((error: unknown) => {
+        throw isRefusal(error) ? new NothingDone() : error;
+      });
+    return examiner.read({ list: prefix, ...options }, send, level, since(isStale || revision > 0));
+  }
   // Few of the drawn ranges span the stream, and only a small page is likely to end in it.
   const meetsStream = skipStreams && random.chance(0.6);
   const range = meetsStream ? { prefix: PREFIX } : requests.range();
