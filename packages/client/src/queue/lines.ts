@@ -1,8 +1,7 @@
 // The names of jobs' entries, which are the keys under `due`. A "plain" name is `<due time>-<order>-<tag>`. High and
 // low priorities add a prefix, so the entries of each priority form one sorted range, a "line".
 //
-// A worker of 0.3.0 takes only plain names. Any other name thus "reserves" a job for newer workers, which support its
-// options. The `remove` of 0.3.0 still finds such a job (C17).
+// A job with options has a "reserved" name, and any other job a plain one. Stored queues have this layout (C17).
 import { TTL_MS_MAX } from "@raftkv/protocol";
 import type { ClusterClock } from "./clock.js";
 import { PRIORITIES } from "./extras.js";

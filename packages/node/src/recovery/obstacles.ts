@@ -99,9 +99,7 @@ export function whyDoubtful(evidence: Evidence): RecoveryError | null {
     if ("code" in answer && answer.code !== null)
       doubts.push(lives(`${name} may be running, but refuses this node (${answer.message})`));
     if (!("code" in answer) && answer.clusterId === record.clusterId && answer.logEnd === undefined)
-      doubts.push(
-        newer(`${name} does not say where its log ends: upgrade it if its version is before 0.7.0`),
-      );
+      doubts.push(newer(`${name} does not say where its log ends`));
   }
   const last = clusters.at(-1);
   if (last !== undefined && last.clusterId !== record.clusterId)

@@ -6,17 +6,18 @@ import { dirname, resolve } from "node:path";
 import { shellWord, visible } from "../base/visible-text.js";
 import { holdsData } from "./holds-data.js";
 import { ConfigurationError } from "./settings.js";
-import type { Given } from "./settings.js";
+import type { Environment, Given } from "./settings.js";
 
 export interface Surroundings {
   /** The base for relative paths. It defaults to the process's working directory. */
   readonly cwd?: string;
+  readonly env?: Environment;
 }
 
 /** A start that makes an absolute path a relative one, or a control character, such as a line end from Windows. */
 const MISTAKE = /^(?:[\p{Quotation_Mark}`\s~$]|file:|\w+:\/\/)|\p{Cc}/u;
-/** A variable, a quote, a comment or a byte that is not UTF-8. A name that exists may have these. */
-const MISTAKE_IN_NEW_NAME = /\$[{(]?\w+[})]?|["\p{Cs}\uFFFD]| #/u;
+/** A variable, systemd's `%i`, a quote, a comment, or a character that nobody sees. A name that exists may have these. */
+const MISTAKE_IN_NEW_NAME = /\$[{(]?\w+[})]?|(?<=\/)%\w+%?(?=\/|$)|'$| #|\s(?=\/)|["\p{Cf}\p{Cs}\uFFFD]/u;
 
 /** Returns the part of the path that does not exist yet. */
 function missingPart(path: string): string {
@@ -44,7 +45,7 @@ export function filePath(given: Given, { cwd = "" }: Surroundings = {}): string 
 }
 
 /** Resolves the directory of a node, a cluster or a backup. @throws {ConfigurationError} */
-export function directoryPath(given: Given, { cwd = "" }: Surroundings = {}): string {
+export function directoryPath(given: Given, { cwd = "", env = {} }: Surroundings = {}): string {
   const { setting, text } = given;
   const literalPath = resolve(cwd, text);
   // An early release may have stored data under the mistaken name, or a disk may be mounted there.
@@ -52,5 +53,25 @@ export function directoryPath(given: Given, { cwd = "" }: Surroundings = {}): st
     const allowed = `the plain path of a directory: first move "${visible(literalPath)}" to the path that you mean`;
     throw new ConfigurationError(setting, text, allowed);
   }
-  return checkedPath(given, "a directory", cwd);
+  const path = checkedPath(given, "a directory", cwd);
+  const misspelt = holdsData(path)
+    ? undefined
+    : mistakenNames(text.trimEnd(), path, env["HOME"])
+        .map((name) => (cwd === "" ? name : resolve(cwd, name)))
+        .find(holdsData);
+  if (misspelt === undefined) return path;
+  const allowed = `where the data is: nothing is there, and "${visible(misspelt)}" holds data. Move that there, or away`;
+  throw new ConfigurationError(setting, text, allowed);
+}
+
+/** Returns the names under which an early release may have stored data, before the setting was corrected. */
+function mistakenNames(text: string, path: string, home = "\0"): string[] {
+  const names = path.split("/");
+  const withEnds = names.flatMap((name, at) =>
+    ["\r", "\n", "\t", " ", " \r", "\r\n"].map((end) => names.with(at, name + end).join("/")),
+  );
+  const belowHome = path.startsWith(`${home}/`)
+    ? ["~", "$HOME", "${HOME}"].map((name) => path.replace(home, () => name))
+    : [];
+  return [...withEnds, ...belowHome, `"${text}"`, `"${text}"\r`, `'${text}'`, `file://${path}`];
 }

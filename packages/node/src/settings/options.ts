@@ -87,7 +87,7 @@ function parseConsole(text: string): "off" | "read-only" | "on" | null {
 function readDataDir(settings: Settings): string {
   const given = settings.given("dataDir");
   if (given === null) throw new ConfigurationError(flagOf("dataDir"), null, "a directory");
-  return directoryPath(given);
+  return directoryPath(given, { env: settings.environment });
 }
 
 function readNumbers(settings: Settings): NumericValues {

@@ -18,7 +18,10 @@ describe("a path in a setting", () => {
   afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
   function read(text: string): string {
-    return directoryPath({ setting: "--data-dir", text }, { cwd: folder });
+    return directoryPath(
+      { setting: "--data-dir", text },
+      { cwd: folder, env: { HOME: join(folder, "home") } },
+    );
   }
 
   function putNodeInto(text: string): string {
@@ -50,13 +53,35 @@ describe("a path in a setting", () => {
     });
   }
 
+  it("is refused once corrected, while its data still lies under the mistaken name (R25)", () => {
+    for (const [before, corrected] of [
+      ["~/a", "home/a"],
+      ["$HOME/b", "home/b"],
+      ["c\r/n1", "c/n1"],
+      ['"d"', "d"],
+      [` ${folder}/e`, `${folder}/e`],
+    ] as const) {
+      putNodeInto(before);
+      expect(() => read(corrected), before).to.throw(ConfigurationError, "holds data. Move that there");
+    }
+  });
+
   it("is accepted with unusual but plausible characters", () => {
     for (const text of ["my data", "o'brien/data", "a~b", "./~", "n#1", "job%2Fmain", "US$", "données/数据"])
       expect(read(text)).to.equal(resolve(folder, text));
   });
 
   it("is accepted with a variable, a quote or a comment only once its directory exists", () => {
-    for (const text of ["Team #blue", "data/$RECYCLE", "n${id}", 'data"']) {
+    for (const text of [
+      "Team #blue",
+      "data/$RECYCLE",
+      "n${id}",
+      'data"',
+      "data/%i",
+      "a /n1",
+      "data'",
+      "data\u200b",
+    ]) {
       expect(() => read(text), text).to.throw(ConfigurationError, "no shell removes or replaces");
       mkdirSync(join(folder, text), { recursive: true });
       expect(read(text)).to.equal(join(folder, text));

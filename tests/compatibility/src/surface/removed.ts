@@ -4,8 +4,6 @@
 export const REMOVED: Readonly<Record<string, readonly (readonly string[])[]>> = {
   // This was never a code, but the end of a variable's name.
   "codes.txt": [["error codes", "CLUSTER_ID"]],
-  // A node looked for its data below a literal `~`.
-  "variables.txt": [["a node reads", "HOME"]],
   "commands.txt": [
     ["raftkv admin", "force-new-cluster"],
     [

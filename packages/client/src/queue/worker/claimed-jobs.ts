@@ -86,8 +86,7 @@ export class ClaimedJobs {
     // A read can put an entry back into the backlog while the entry's claim is on its way.
     const entries = candidates.filter(({ name }) => !this.#byName.has(name));
     const { claim, claimed } = this.#context.layout;
-    // Jobs with newer options are claimed under `claimed`, which 0.3.0 does not read. If a worker of 0.3.0 recovered
-    // such a job after a crash, it would drop the fields that it does not know (C17).
+    // Jobs with options are claimed under `claimed`, as in stored queues and by the workers of other releases (C17).
     const newerEntries = entries.filter(({ name }) => !isEntryName(name));
     const plainEntries =
       newerEntries.length === 0 ? entries : entries.filter(({ name }) => isEntryName(name));
