@@ -1,6 +1,7 @@
 // Records the output of the program and of --check for the page, while it still goes where the user has sent it.
 import { fstatSync } from "node:fs";
 import type { Stats } from "node:fs";
+import type { Writable } from "node:stream";
 import type { Context } from "@raftkv/base/command";
 import { keepLast } from "../report/timeline.js";
 import type { Stage } from "../run/stage.js";
@@ -39,6 +40,11 @@ export class OutputRecorder {
     // Two streams with the same destination share one tap, which keeps the order of their lines.
     const areOne = out !== null && err !== null && out.ino === err.ino && out.dev === err.dev;
     this.#streams = areOne ? [context.out] : [context.out, context.err];
+  }
+
+  /** Whether a slow reader has output left to read, so that no further run should begin. */
+  get isReaderBehind(): boolean {
+    return this.#streams.some((stream) => (stream as Writable).writableNeedDrain);
   }
 
   begin(): Recording {

@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { closeSync, constants, openSync, rmSync } from "node:fs";
+import { constants, openSync, rmSync } from "node:fs";
 import { Socket } from "node:net";
 import { join } from "node:path";
 import { StringDecoder } from "node:string_decoder";
@@ -9,6 +9,7 @@ import { LINE_LENGTH_MAX } from "../report/timeline.js";
 
 /** A pipe that is still open this long after its run belongs to a daemon. */
 const DRAIN_MS = 1_000;
+const BLOCK_EVERY_MS = 10;
 
 /**
  * A pipe that reports the lines which a run writes to it, and passes them on to a stream, as `tee` does. It is a named
@@ -18,6 +19,8 @@ export class Tap {
   /** The descriptor for the program. */
   readonly fd: number;
   readonly #source: Socket;
+  readonly #closeFd: () => void;
+  readonly #into: NodeJS.WritableStream | undefined;
   readonly #onLine: (line: string) => void;
   readonly #decoder = new StringDecoder();
   /** The start of a line whose end has not come yet. It is cut short, so that it cannot fill the memory. */
@@ -30,22 +33,26 @@ export class Tap {
     const fd = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
     this.fd = openSync(path, constants.O_WRONLY);
     rmSync(path);
+    this.#closeFd = keepBlocking(this.fd);
+    this.#into = into;
     this.#onLine = onLine;
     this.#source = new Socket({ fd, writable: false }).unref();
-    // One piece is taken in each turn of the event loop, so that a flood does not delay the faults.
-    const resume = (): void => void setImmediate(() => this.#source.resume());
     this.#source.on("data", (bytes: Buffer) => {
       this.#source.pause();
       this.#report(this.#decoder.write(bytes));
-      if (into?.write(bytes) === false && !this.#isFinishing) into.once("drain", resume);
-      else resume();
+      if (into?.write(bytes) === false && !this.#isFinishing) into.once("drain", this.#resume);
+      else this.#resume();
     });
   }
 
+  /** One piece is taken in each turn of the event loop, so that a flood does not delay the faults. */
+  readonly #resume = (): void => void setImmediate(() => this.#source.resume());
+
   /** Takes the rest of the output once the run has ended, however slow the stream's reader is. */
   async finish(): Promise<void> {
-    closeSync(this.fd);
+    this.#closeFd();
     this.#isFinishing = true;
+    this.#into?.off("drain", this.#resume);
     this.#source.resume();
     await waitUntil(() => !this.#source.readable, { limitMs: DRAIN_MS, everyMs: 1 });
     this.#isFinishing = false;
@@ -57,4 +64,22 @@ export class Tap {
     this.#openLine = (lines.pop() ?? "").slice(0, LINE_LENGTH_MAX);
     for (const line of lines) this.#onLine(stripVTControlCharacters(line));
   }
+}
+
+/**
+ * Makes writes to a full pipe wait, since a program that fails with EAGAIN would be blamed for it. Every Node.js process
+ * sets O_NONBLOCK for all that share its output, and there is no public API to clear it. The result closes `fd`.
+ */
+function keepBlocking(fd: number): () => void {
+  const socket: Socket & { _handle?: { setBlocking(blocks: boolean): void } } = new Socket({
+    fd,
+    readable: false,
+  });
+  const block = (): void => socket._handle?.setBlocking(true);
+  block();
+  const timer = setInterval(block, BLOCK_EVERY_MS).unref();
+  return () => {
+    clearInterval(timer);
+    socket.destroy();
+  };
 }

@@ -3,6 +3,7 @@
 import { waitUntil } from "@raftkv/launcher";
 import type { Fault } from "../faults/nemesis.js";
 import { LOOK_EVERY_MS, Pauses } from "../faults/pauses.js";
+import { CRASH } from "../faults/program-faults.js";
 import type { ProgramTarget } from "../faults/program-faults.js";
 import { RECOVERY_MS } from "../cluster/scratch-cluster.js";
 import type { PlannedFault } from "../faults/schedule.js";
@@ -66,8 +67,9 @@ export class FaultPlayer {
     // `Pauses` needs neither the fault's end nor its effect.
     this.#pauses.struck({ kind, label: fault.label, start: start.atMs, end: null, hadEffect: true }, false);
     await rest(planned.lastsMs);
-    // This is asked before the fault is undone, because a connection that is made afterwards proves nothing.
-    const wasConnected = links.opened > start.closed || plan.program.length === 0;
+    // This is asked before the fault is undone, because a connection that is made afterwards proves nothing. The
+    // crashes go on within `end`, which itself reports whether the service was connected at one of them.
+    const wasConnected = kind === CRASH.name || links.opened > start.closed || plan.program.length === 0;
     const hasHit = ((await fault.end()) || isAtCluster) && wasConnected;
     const undoneMs = timeline.nowMs();
     span.end = undoneMs;

@@ -120,10 +120,16 @@ export class Supervisor {
     this.child?.terminate();
   }
 
-  /** Waits for `pauseMs`, and then until no fault cuts the program off, because few programs retry their first connection. */
+  /**
+   * Waits for `pauseMs`, for a slow reader of the output, and then until no fault cuts the program off, because few
+   * programs retry their first connection.
+   */
   async #awaitRestart(pauseMs: number): Promise<void> {
     const { faultsOver, links } = this.#stage;
     await waitUntil(() => faultsOver.aborted, { limitMs: pauseMs });
+    await waitUntil(() => !this.#options.recorder.isReaderBehind || faultsOver.aborted, {
+      limitMs: Infinity,
+    });
     await waitUntil(() => !links.isCut || faultsOver.aborted, { limitMs: RECOVERY_MS });
   }
 
