@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { constants, readFileSync } from "node:fs";
 import { PassThrough } from "node:stream";
-import { directoryForEachTest, skipUnless, until } from "@raftkv/kit";
+import { directoryForEachTest, skipFor, until } from "@raftkv/kit";
 import { expect } from "chai";
 import { Tap } from "../dist/output/tap.js";
 
@@ -20,7 +20,7 @@ describe("a tap on a program's output", () => {
   });
 
   it("makes a write wait for room, although Node.js has made the pipe non-blocking", async function () {
-    skipUnless(this, process.platform === "linux", "there is no /proc");
+    skipFor(this, process.platform === "linux" ? null : "there is no /proc");
     const lines: string[] = [];
     const tap = new Tap(directory(), (line) => lines.push(line));
     const flags = () =>

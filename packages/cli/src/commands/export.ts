@@ -1,4 +1,5 @@
 import type { KeyRange } from "@raftkv/base";
+import { isSingleKey } from "@raftkv/base";
 import type { Argv } from "yargs";
 import type { Chosen, Context, ExitCode, Heading } from "@raftkv/base/command";
 import { EXIT, counted, usageError } from "@raftkv/base/command";
@@ -24,8 +25,6 @@ interface ExportArguments
   extends ClusterOptions, OptionalKeyArguments, ReadPointArguments, BackupArguments, ToEtcdArguments {
   readonly snapshot: string | undefined;
 }
-
-const EMPTY = "the export is empty: KEY is one key unless you add --prefix, and a file needs > FILE";
 
 async function run(context: Context, argv: ExportArguments): Promise<ExitCode> {
   const { key, snapshot } = argv;
@@ -82,7 +81,11 @@ async function write(
   } finally {
     progress.end();
   }
-  if (counts.keys + counts.streams === 0) warnings.push(EMPTY);
+  const isEmpty = counts.keys + counts.streams === 0;
+  const advice = isSingleKey(span) ? ": KEY is one key unless you add --prefix, and a file needs > FILE" : "";
+  if (isEmpty) warnings.push(`the export is empty${advice}`);
+  else if (advice !== "" && span.start.at(-1) === "/".charCodeAt(0))
+    warnings.push(`the export has one key${advice}`);
   if (lines.withLease > 0 && lines.withLease === counts.keys)
     warnings.push("every exported key has a lease, and an import skips such keys");
   if (counts.leftOut > 0)

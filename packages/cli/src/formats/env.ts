@@ -16,11 +16,21 @@ export function* assignmentsOf(text: string, warn: Warn): Generator<Pair> {
       throw badLine(line, "is not NAME=value, with a name of letters, digits, _, . and -");
     const rest = statement.slice(head.length);
     if (/^\s+#\S/.test(space + rest)) warn(looksEmptied(line));
-    const quoted = quotedAt(text, at + head.length) ?? LOOSELY_QUOTED.exec(rest)?.[0];
+    const strict = quotedAt(text, at + head.length);
+    const quoted = strict ?? LOOSELY_QUOTED.exec(rest)?.[0];
     const typed = quoted ?? (space + rest).replace(/\s#.*/s, "").trim();
+    // A plain value may have any comment. Otherwise a quote behind the value may be its real end.
+    const tail = rest.slice(typed.length);
+    const mayGoOn =
+      quoted !== undefined && (strict === null || tail.startsWith("#")) && tail.includes(typed.charAt(0));
+    if (mayGoOn)
+      throw badLine(
+        line,
+        "has a quote whose end is unclear: enclose the whole value in quotes of another kind",
+      );
     const doubt = doubtfulPartOf(typed, quoted !== undefined);
     if (doubt !== null) warn(`line ${line} has ${doubt} in the value of ${key}, which is stored as typed`);
-    yield { line, key, value: quoted === undefined ? typed : unquoted(quoted, line) };
+    yield { line, key, value: strict === null ? (quoted?.slice(1, -1) ?? typed) : unquoted(strict, line) };
     // A quoted value may span several lines.
     at += head.length + typed.length;
     line += typed.split("\n").length - 1;

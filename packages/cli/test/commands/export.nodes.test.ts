@@ -64,10 +64,13 @@ describe("raftkv export", () => {
 
   it("warns when it finds no keys", async () => {
     await must("kv put user/1 ann");
-    for (const line of ["export user/", "export all.jsonl", "export users/ --prefix"])
+    for (const line of ["export user/", "export all.jsonl"])
       expect(await warning(line)).to.match(/the export is empty: .*--prefix.*> FILE/);
     for (const line of ["export", "export user/1", "export user/ --prefix"])
       expect(await warning(line)).to.equal("");
+    expect(await warning("export users/ --prefix")).to.match(/the export is empty\n?$/);
+    await must("kv put user/ folder");
+    expect(await warning("export user/")).to.match(/the export has one key: .*--prefix/);
   });
 
   it("--revision exports the times to live of that revision, on every page @long", async () => {

@@ -63,6 +63,8 @@ const BAD: readonly (readonly [format: string, text: string, cause: RegExp])[] =
   ["env", 'A="C:\\new"', /line 1 .*single quotes/],
   ["yaml", "a:\n\xc2\xa0\xc2\xa0b: 1", /line 2 has a no-break space/],
   ["lines", '[{"key":"a","flags":0,"value":"bm8="}]', /base64.*--format consul/],
+  ["env", 'A="["#general","#ops"]"', /line 1 has a quote whose end is unclear/],
+  ["env", 'A="{"a":" #1"}"', /line 1 has a quote whose end is unclear/],
   ["env", "# nothing\n", /holds no keys/],
   ["env", "a:\n  b: secret\n", /line 1 is not NAME=value/],
   ["json", '{"a":1,\n"b":01}', /line 2 is not JSON at column 6/],
@@ -163,6 +165,7 @@ describe("raftkv import --format", () => {
     ].join("\n");
     expect(await dryRun("env", text)).to.deep.equal({ keys: parse(text), warnings: ["5", "6", "7"] });
     expect((await dryRun("env", 'A="{"color":"#fff"}"')).keys).to.deep.equal({ A: '{"color":"#fff"}' });
+    expect((await dryRun("env", 'A="{"pem":"a\\nb"}"')).keys).to.deep.equal({ A: '{"pem":"a\\nb"}' });
   });
 
   it("gives YAML's booleans and nulls in a list their JSON, and warns of words that readers disagree on", async () => {

@@ -17,7 +17,8 @@ export interface Surroundings {
 /** A start that makes an absolute path a relative one, or a control character, such as a line end from Windows. */
 const MISTAKE = /^(?:[\p{Quotation_Mark}`\s~$]|file:|\w+:\/\/)|\p{Cc}/u;
 /** A variable, systemd's `%i`, a quote, a comment, or a character that nobody sees. A name that exists may have these. */
-const MISTAKE_IN_NEW_NAME = /\$[{(]?\w+[})]?|(?<=\/)%\w+%?(?=\/|$)|'$| #|\s(?=\/)|["\p{Cf}\p{Cs}\uFFFD]/u;
+const MISTAKE_IN_NEW_NAME =
+  /\$(?:[{(]\w+[})]?|[A-Z_]\w*|(?<!\p{L}\$)[a-z]\w*)|(?<=\/)%\w+%?(?=\/|$)|'$| #|\s(?=\/)|["\p{Cf}\p{Cs}\uFFFD]/u;
 
 /** Returns the part of the path that does not exist yet. */
 function missingPart(path: string): string {
@@ -73,5 +74,5 @@ function mistakenNames(text: string, path: string, home = "\0"): string[] {
   const belowHome = path.startsWith(`${home}/`)
     ? ["~", "$HOME", "${HOME}"].map((name) => path.replace(home, () => name))
     : [];
-  return [...withEnds, ...belowHome, `"${text}"`, `"${text}"\r`, `'${text}'`, `file://${path}`];
+  return [...withEnds, ...belowHome, ` ${text}`, `"${text}"`, `"${text}"\r`, `'${text}'`, `file://${path}`];
 }

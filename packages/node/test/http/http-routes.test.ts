@@ -208,7 +208,7 @@ describe("httpRoutes", () => {
       response.writeHead(200).end(text);
       return true;
     };
-    Object.assign(protocols, { page: serve("added") });
+    Object.assign(protocols, { serveHttp: serve("added") });
     expect(await ask("GET /extra")).to.equal("200 added");
     Object.assign(protocols, { serveOwnHttp: serve("replaced") });
     expect(await ask("GET /health")).to.equal("200 replaced");
