@@ -28,7 +28,9 @@ export function* assignmentsOf(text: string, warn: Warn): Generator<Pair> {
         line,
         "has a quote whose end is unclear: enclose the whole value in quotes of another kind",
       );
-    const doubt = doubtfulPartOf(typed, quoted !== undefined);
+    // Inner quotes are usual in JSON, and otherwise may be a typo, as in `A="x" B="y"`.
+    const hasInnerQuote = quoted !== undefined && strict === null && !/^.[[{]/.test(typed);
+    const doubt = hasInnerQuote ? typed.charAt(0) : doubtfulPartOf(typed, quoted !== undefined);
     if (doubt !== null) warn(`line ${line} has ${doubt} in the value of ${key}, which is stored as typed`);
     yield { line, key, value: strict === null ? (quoted?.slice(1, -1) ?? typed) : unquoted(strict, line) };
     // A quoted value may span several lines.

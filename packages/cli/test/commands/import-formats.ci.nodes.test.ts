@@ -65,6 +65,7 @@ const BAD: readonly (readonly [format: string, text: string, cause: RegExp])[] =
   ["lines", '[{"key":"a","flags":0,"value":"bm8="}]', /base64.*--format consul/],
   ["env", 'A="["#general","#ops"]"', /line 1 has a quote whose end is unclear/],
   ["env", 'A="{"a":" #1"}"', /line 1 has a quote whose end is unclear/],
+  ["env", "A=1\nB=2\x1a", /line 2 is not UTF-8/],
   ["env", "# nothing\n", /holds no keys/],
   ["env", "a:\n  b: secret\n", /line 1 is not NAME=value/],
   ["json", '{"a":1,\n"b":01}', /line 2 is not JSON at column 6/],
@@ -163,7 +164,10 @@ describe("raftkv import --format", () => {
       'LINES="a',
       'b"',
     ].join("\n");
-    expect(await dryRun("env", text)).to.deep.equal({ keys: parse(text), warnings: ["5", "6", "7"] });
+    expect(await dryRun("env", text)).to.deep.equal({
+      keys: parse(text),
+      warnings: ["2", "3", "5", "6", "7"],
+    });
     expect((await dryRun("env", 'A="{"color":"#fff"}"')).keys).to.deep.equal({ A: '{"color":"#fff"}' });
     expect((await dryRun("env", 'A="{"pem":"a\\nb"}"')).keys).to.deep.equal({ A: '{"pem":"a\\nb"}' });
   });

@@ -12,15 +12,16 @@ export const AHEAD_MS_MAX = 60_000;
 
 const AGO_MS_MAX = 3650 * DAY_MS;
 /** The zone in a date that a program has printed. Names such as CST and IST stand for several zones, so none is read. */
-const PRINTED_ZONE = / (?:UTC|GMT|(?:GMT)?[+-]\d{4}(?: \(.*\))?)(?=(?: \d{4})?$)/;
+const PRINTED_ZONE = / (?:UTC|GMT|(?:GMT)?[+-]\d\d(?:\d\d)?(?: \(.*\))?)(?=(?: \d{4})?$)/;
 
-/** Drops what comes along when a time is copied, such as brackets and the history's "about". */
+/** Drops what comes along when a time is copied, such as brackets, the history's "about" and systemd's weekday. */
 function withoutDecoration(pasted: string): string {
   return pasted
     .replaceAll(/\s+/g, " ")
     .trim()
     .replace(/^["'[](.*)["'\]]$/, "$1")
-    .replace(/^(?:about|at|since|until) /i, "");
+    .replace(/^(?:about|at|since|until) /i, "")
+    .replace(/^(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun) (?=\d{4}-)/, "");
 }
 
 /** Parses a time ago, such as `1h 30m` or `a week ago`. Returns null for anything else. */
