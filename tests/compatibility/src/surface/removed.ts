@@ -2,8 +2,8 @@
 
 /** The subjects and their words, by the file in `carried/` that records them. */
 export const REMOVED: Readonly<Record<string, readonly (readonly string[])[]>> = {
-  // This was never a code, but the end of a variable's name.
-  "codes.txt": [["error codes", "CLUSTER_ID"]],
+  // These were never codes, but the end of a variable's name and a word of a message.
+  "codes.txt": [["error codes", "CLUSTER_ID YAML"]],
   "commands.txt": [
     ["raftkv admin", "force-new-cluster"],
     [
