@@ -2,7 +2,6 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
-import { createRequire } from "node:module";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { PATIENCE_MS, PATIENTLY, closeWithTest, skipFor, temporaryDirectory, until } from "@raftkv/kit";
@@ -42,7 +41,7 @@ function fromFolder(...newFlags: string[]): Start {
 
 const embedded: Start = async (build, folder, name, members) => {
   const entry = pathToFileURL(
-    createRequire(join(build.executable, "../../../../package.json")).resolve("raftkv/embed"),
+    join(build.executable, "../../dist", build === TODAY ? "embed.js" : "server/embed.js"),
   );
   const { embedNode } = (await import(entry.href)) as { embedNode: (options: object) => ReturnType<Start> };
   const [caFile, certFile, keyFile] = ["ca", "cert", "key"].map((part) => join(folder, `${part}.pem`));
