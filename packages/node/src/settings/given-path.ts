@@ -18,7 +18,7 @@ export interface Surroundings {
 const MISTAKE = /^(?:[\p{Quotation_Mark}`\s~$]|file:|\w+:\/\/)|\p{Cc}/u;
 /** A variable, systemd's `%i`, a quote, a comment, or a character that nobody sees. A name that exists may have these. */
 const MISTAKE_IN_NEW_NAME =
-  /\$(?:[{(]\w+[})]?|[A-Z_]\w*|(?<!\p{L}\$)[a-z]\w*)|(?<=\/)%\w+%?(?=\/|$)|'$| #|\s(?=\/)|["\p{Cf}\p{Cs}\uFFFD]/u;
+  /\$(?:[{(]\w+[})]?|[A-Z_]\w*|(?<!\p{L}\$)[a-z]\w*)|(?<=\/)%\w+%?(?=\/|$)|'$| #|\s(?=\/)|(?!\p{Join_Control})["\p{Cf}\p{Cs}\uFFFD]/u;
 
 /** Returns the part of the path that does not exist yet. */
 function missingPart(path: string): string {

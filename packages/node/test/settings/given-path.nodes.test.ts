@@ -67,7 +67,17 @@ describe("a path in a setting", () => {
   });
 
   it("is accepted with unusual but plausible characters", () => {
-    for (const text of ["my data", "o'brien/data", "a~b", "./~", "n#1", "job%2Fmain", "US$", "données/数据"])
+    for (const text of [
+      "my data",
+      "o'brien/data",
+      "a~b",
+      "./~",
+      "n#1",
+      "job%2Fmain",
+      "US$",
+      "données/数据",
+      "داده\u200cها",
+    ])
       expect(read(text)).to.equal(resolve(folder, text));
   });
 
