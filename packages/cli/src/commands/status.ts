@@ -15,9 +15,9 @@ import { nodeAccess, unavailable } from "../connect/node-access.js";
 const HEADS = ["name", "client", "role", "term", "commit", "applied", "revision", "hash"];
 const HASH_DIGITS = 16;
 
-/** Raft calls a member without a vote a follower too. */
-function isLearner({ failure, members, serverId, voting }: NodeStatus): boolean {
-  return !voting && failure === null && members.some((member) => member.serverId === serverId);
+/** Raft calls a member without a vote a follower too. A restarted voter knows of its vote only once it has a leader. */
+function isLearner({ failure, leader, role, voting }: NodeStatus): boolean {
+  return role === "follower" && !voting && leader !== null && failure === null;
 }
 
 function cells({ name, endpoint, status }: NodeRow, hashDigits: number): readonly Cell[] {

@@ -54,6 +54,19 @@ describe("raftkv kv ls", () => {
     expect(String((await run("kv ls none/ --json")).out)).to.equal(`{"revision":${revision},"entries":[]}\n`);
   });
 
+  it("leaves out streams but not their folders, and does not go on behind a key that has lost its bytes", async () => {
+    const { client, run } = await start();
+    await client.put("a0", "");
+    for (const name of ["a", "events/a"]) {
+      await client.stream(name).create();
+      for (let at = 0; at < 40; at += 1) await client.stream(name).append([{ body: "record" }]);
+    }
+    expect(String((await run("kv ls")).out)).to.equal("a0\nevents/\n");
+    expect(await client.list("", { after: "\uFFFD" }).catch((error: unknown) => error)).to.include({
+      code: "INVALID_ARGUMENT",
+    });
+  });
+
   it("works for a user who may read only that folder", async () => {
     const { client, run } = await start();
     for (const key of ["shop/currency", "shop/orders/1", "shop0"]) await client.put(key, "");

@@ -97,6 +97,7 @@ describe("raftkv status", () => {
         .map((line) => line.split(/ +/).filter((_, at) => at === 2 || at > 7));
     };
     expect(await shown({})).to.deep.equal([["ROLE"], ["leader"], ["follower"]]);
+    expect((await shown({ voting: false, leader: null }))[2]).to.deep.equal(["follower"]);
     expect(await shown({ voting: false, version: "0.12.0" })).to.deep.equal([
       ["ROLE", "VERSION"],
       ["leader", "0.13.0"],

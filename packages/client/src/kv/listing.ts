@@ -2,10 +2,14 @@
 import { prefixRange, singleKey } from "@raftkv/base";
 import { toBytes } from "../base/bytes.js";
 import type { Bytes } from "../base/bytes.js";
+import { invalid } from "../base/invalid.js";
+import type { FoundPage } from "../calls/range-call.js";
+import { isChunkKey } from "../model/records.js";
 import { keyFromReply } from "../model/key-value.js";
 import { OptionNames } from "../options/option-names.js";
 import { GET_NAMES, toCount } from "../options/options.js";
 import type { GetOptions } from "../options/options.js";
+import { outermostChunk } from "./range-query.js";
 import type { RangeReader } from "./range-query.js";
 
 const SLASH = 0x2f;
@@ -36,34 +40,38 @@ export async function listLevel(ranges: RangeReader, given: Bytes, options: List
   const prefix = Buffer.from(toBytes("prefix", given));
   const { end } = prefixRange(prefix);
   const folderOf = (key: Uint8Array) => key.subarray(0, key.indexOf(SLASH, prefix.length) + 1);
-  /** Returns the first key behind a key, or behind its folder. A slash has a successor, so there is one. */
-  const behind = (key: Uint8Array) =>
-    (folderOf(key).length > 0 ? prefixRange(folderOf(key)) : singleKey(key)).end as Uint8Array;
+  /** Returns the first key behind a key's folder, behind its stream, or behind itself. Each of these has a successor. */
+  function behind(key: Uint8Array): Uint8Array {
+    const folder = folderOf(key);
+    if (folder.length > 0) return prefixRange(folder).end as Uint8Array;
+    return singleKey(isChunkKey(key) ? outermostChunk(key, "ascending") : key).end as Uint8Array;
+  }
+  // Such a key was not UTF-8, and has lost its bytes, so the listing would repeat or skip entries.
+  if (typeof after === "string" && after.includes("\uFFFD"))
+    throw invalid("after has U+FFFD: pass the prefix as bytes, so that keys keep theirs");
 
   const entries: { key: Bytes; isFolder: boolean }[] = [];
   let start = after === undefined ? prefix : behind(toBytes("key", after));
   let revision = options.revision ?? 0;
   for (let found = 1, isFirst = true; ; isFirst = false) {
-    const pageSize = Math.min(found * PAGE_KEYS.perEntry, PAGE_KEYS.max);
-    const query = { ...read, revision, pageSize, keysOnly: true, skipStreams: true };
-    let more = false;
+    const pageSize = Math.min(Math.max(found, 1) * PAGE_KEYS.perEntry, PAGE_KEYS.max);
+    const query = { ...read, revision, pageSize, keysOnly: true };
+    const page = (await ranges.pages("list", { prefix, start }, query, !isFirst).next()).value as FoundPage;
+    ({ revision } = page);
     found = 0;
-    for await (const page of ranges.pages("list", { prefix, start }, query, !isFirst)) {
-      ({ more, revision } = page);
-      for (const { key } of page.entries as readonly { key: Uint8Array }[]) {
-        if (found > 0 && Buffer.compare(key, start) < 0) continue;
-        if (entries.length === limit) return { revision, entries, more: true };
-        const isFolder = folderOf(key).length > 0;
-        entries.push({
-          key: keyFromReply(isFolder ? folderOf(key) : key, typeof given === "string"),
-          isFolder,
-        });
-        start = behind(key);
-        found += 1;
-      }
-      // A page is empty if it had only the records of streams.
-      if (found > 0) break;
+    for (const { key } of page.entries as readonly { key: Uint8Array }[]) {
+      if (Buffer.compare(key, start) < 0) continue;
+      start = behind(key);
+      found += 1;
+      const isFolder = folderOf(key).length > 0;
+      if (!isFolder && isChunkKey(key)) continue;
+      if (entries.length === limit) return { revision, entries, more: true };
+      entries.push({
+        key: keyFromReply(isFolder ? folderOf(key) : key, typeof given === "string"),
+        isFolder,
+      });
     }
-    if (!more || (end !== null && Buffer.compare(start, end) >= 0)) return { revision, entries, more: false };
+    if (!page.more || (end !== null && Buffer.compare(start, end) >= 0))
+      return { revision, entries, more: false };
   }
 }

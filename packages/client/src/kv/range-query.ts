@@ -182,7 +182,7 @@ function withoutChunks(page: FoundPage): FoundPage {
 }
 
 /** Returns the last key that this chunk's stream can have in the given order, so that the next page skips the stream. */
-function outermostChunk(key: Uint8Array, order: "ascending" | "descending"): Uint8Array {
+export function outermostChunk(key: Uint8Array, order: "ascending" | "descending"): Uint8Array {
   return Buffer.from(key).fill(order === "ascending" ? "9" : "0", key.indexOf(0) + 1);
 }
 
