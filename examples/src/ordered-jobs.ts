@@ -1,34 +1,59 @@
-// Runs each customer's jobs in order with ordered-queue.ts. Ann's first job fails once, and only she waits for it.
-// Run it against a cluster:
+// Delivers each tenant's events in order, and then waits for the job that sends a report. Ann's first delivery fails
+// once, and only she waits for it. Run it against a cluster:
 //
 //     node examples/dist/ordered-jobs.js 127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "raftkv";
-import { OrderedQueue } from "./ordered-queue.js";
 
 const endpoints =
   process.argv[2] ?? process.env["RAFTKV_ENDPOINTS"] ?? "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403";
-const CUSTOMERS = ["ann", "bob", "zoë"];
+const TENANTS = ["ann", "bob", "zoë"];
+/** This is a Standard Schema, as Zod and Valibot make them. */
+const schema = {
+  "~standard": {
+    version: 1,
+    vendor: "example",
+    validate: (value: unknown) =>
+      typeof value === "string" ? { value } : { issues: [{ message: "an event is a text" }] },
+  },
+} as const;
+
 const client = await connect({ endpoints });
-const steps = new OrderedQueue<string>(client, "steps");
+const hooks = client.orderedQueue("hooks", { schema });
+const mail = client.queue<{ to: string }>("reports");
 
 try {
-  await client.delete({ prefix: "steps/" });
-  for (const step of ["order", "pay", "ship"])
-    for (const customer of CUSTOMERS) await client.stm((tx) => steps.add(tx, customer, step));
+  await client.delete({ prefix: "delivered/" });
+  for (const tenant of TENANTS) {
+    await hooks.add(tenant, "order");
+    await client.stm(async (tx) => {
+      tx.put(`paid/${tenant}`, "yes");
+      await hooks.add(tx, tenant, "pay");
+      await hooks.add(tx, tenant, "ship");
+    });
+  }
 
-  const worker = steps.work(
-    async (step, { attempt, id: customer }, tx) => {
-      if (customer === "ann" && step === "order" && attempt === 1) throw new Error("the shop is closed");
-      console.log(`${customer}: ${step}`);
-      tx.put(`steps/${customer}`, `${(await tx.get(`steps/${customer}`))?.text() ?? ""} ${step}`);
+  hooks.work(
+    async (job, tx) => {
+      if (job.key === "ann" && job.data === "order" && job.attempt === 1)
+        throw new Error("the shop is closed");
+      console.log(`${job.key}: ${job.data.toUpperCase()}, with the idempotency key ${job.id}`);
+      tx.put(`delivered/${job.key}`, `${(await tx.get(`delivered/${job.key}`))?.text() ?? ""} ${job.data}`);
     },
-    { concurrency: 4, onError: (error, job) => console.log(`${job?.id ?? "the worker"}: ${String(error)}`) },
+    {
+      concurrency: 16,
+      rate: { max: 100, perMs: 1_000 },
+      onError: (error, job) => console.log(`${job?.id ?? "the worker"}: ${String(error)}`),
+    },
   );
-  while ((await client.count({ prefix: "queues/steps/ordered/" })) > 0) await sleep(50);
-  await worker.close();
-  for (const customer of CUSTOMERS)
-    console.log(`${customer} is done:${(await client.get(`steps/${customer}`))?.text()}`);
+  for (const tenant of TENANTS) while ((await hooks.get(tenant)) !== null) await sleep(50);
+  for (const tenant of TENANTS)
+    console.log(`${tenant} is done:${(await client.get(`delivered/${tenant}`))?.text()}`);
+
+  mail.work((job) => `sent to ${job.data.to}`);
+  const { id } = await mail.add({ to: "ops@example.com" }, { keepMs: 60_000 });
+  const job = await mail.wait(id, { timeoutMs: 30_000 });
+  console.log(`the report is ${job?.state}: ${String(job?.result)}`);
 } finally {
   await client.close();
 }

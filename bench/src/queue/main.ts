@@ -1,5 +1,7 @@
-// `npm run bench queue`: the work queue beside BullMQ, with long queues, with many workers, and while it is idle.
+// `npm run bench queue`: the work queue beside BullMQ, with long queues, with many workers, idle, and in order.
 import { setTimeout as pause } from "node:timers/promises";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { connect } from "@raftkv/client";
 import type { Client, JobOptions, Queue } from "@raftkv/client";
 import { runParts } from "../by-turns/command.js";
@@ -19,6 +21,7 @@ const JOBS_PER_SECOND = 5_000;
 const DATA = { to: "ann@example.com", order: 12_345 };
 const DAY_MS = 24 * 3_600_000;
 const WORKERS = 16;
+const BACKLOG = 100_000;
 const IDLE_SECONDS = 10;
 
 interface Round {
@@ -260,8 +263,93 @@ const workers: Part = {
     }),
 };
 
+const ordered: Part = {
+  about: "an ordered queue with 100 busy keys, with one, and with one that has 100,000 more items",
+  run: (turns, show) =>
+    withClient(turns, async (client) => {
+      const jobs = Math.ceil((turns.options.seconds * JOBS_PER_SECOND) / 1_000) * 1_000;
+      const addItems = (name: string, keys: number, count: number): Promise<void> => {
+        const queue = client.orderedQueue(name);
+        const keyOf = (at: number): string => `tenant-${at % keys}`;
+        return repeat(count / 100, 1, () =>
+          client.stm((tx) =>
+            Promise.all(Array.from({ length: 100 }, (_, at) => queue.add(tx, keyOf(at), DATA))),
+          ),
+        );
+      };
+      const orderedSide = (title: string, name: string, keys: number, count: number) => ({
+        ...ourSide(title, client.queue(name)),
+        work: (handler: () => void) => client.orderedQueue(name).work(handler, { concurrency: HANDLERS }),
+        count,
+        fill: () => addItems(name, keys, count),
+      });
+      await addItems("backlog", 1, BACKLOG);
+      const plain = client.queue("plain");
+      const sides = [
+        { ...ourSide("plain", plain), count: jobs, fill: () => fill(client, plain, jobs) },
+        orderedSide("ordered, 100 keys", "many", 100, jobs),
+        orderedSide("ordered, one key", "one", 1, jobs / 10),
+        orderedSide(`ordered, one key with ${rate(BACKLOG)} more items`, "backlog", 1, jobs / 10),
+      ];
+      const found = new Map(sides.map((side) => [side, [] as { perSecond: number; heapBytes: number }[]]));
+      // The round before the first warms up.
+      for (let at = -1; at < turns.options.rounds; at += 1)
+        for (const side of inTurns(sides, at + 1)) {
+          await side.fill();
+          let heapBytes = 0;
+          const work = (handler: () => void) => {
+            const worker = side.work(handler);
+            return { close: () => ((heapBytes = liveHeapBytes()), worker.close()) };
+          };
+          const [firstMs, endMs] = await drain(turns, [{ ...side, work }], side.count);
+          if (at >= 0)
+            found.get(side)?.push({ perSecond: (side.count * 1000) / (endMs - firstMs), heapBytes });
+        }
+      const [base = []] = found.values();
+      const rows = [...found].map(([{ title }, all]) => [
+        title,
+        rate(median(all.map(({ perSecond }) => perSecond))),
+        times(median(all.map(({ perSecond }, at) => perSecond / (base[at]?.perSecond ?? NaN)))),
+        (median(all.map(({ heapBytes }) => heapBytes)) / 2 ** 20).toFixed(1),
+      ]);
+      const head = ["queue", "worked a second", "ratio to plain", "the worker's heap, MiB"];
+      show({ title: "Order for each key", head, rows });
+    }),
+};
+
+function liveHeapBytes(): number {
+  setFlagsFromString("--expose-gc");
+  (runInNewContext("gc") as () => void)();
+  return process.memoryUsage().heapUsed;
+}
+
+const wait: Part = {
+  about:
+    "the time from a handler's return until another client's wait has the result, which includes the commit",
+  run: (turns, show) =>
+    withClient(turns, async (client, endpoints) => {
+      const workerClient = await connect({ endpoints });
+      try {
+        // The handler lasts until the waiter is watching.
+        workerClient.queue("awaited").work(() => pause(5).then(() => performance.now()));
+        const queue = client.queue("awaited");
+        const micros: number[] = [];
+        await repeat(Math.ceil(turns.options.seconds * 300), 1, async () => {
+          const { id } = await queue.add(DATA, { keepMs: 60_000 });
+          const job = await queue.wait(id, { signal: turns.signal });
+          micros.push((performance.now() - Number(job?.result)) * 1000);
+        });
+        micros.sort((a, b) => a - b);
+        const row = [0.5, 0.99].map((share) => millis(micros[Math.floor(share * micros.length)] ?? NaN));
+        show({ title: "From a handler's return to its waiter", head: ["p50 ms", "p99 ms"], rows: [row] });
+      } finally {
+        await workerClient.close();
+      }
+    }),
+};
+
 await runParts({
   name: "bench queue",
   count: { about: "finished jobs, and delayed jobs", usual: 1_000_000 },
-  parts: { bullmq, long, workers },
+  parts: { bullmq, long, workers, ordered, wait },
 });

@@ -64,6 +64,8 @@ import type {
 } from "./history/past-options.js";
 import type { UndoResult } from "./history/undo.js";
 import { listQueues } from "./queue/inspect.js";
+import { OrderedQueue } from "./queue/ordered-queue.js";
+import type { OrderedQueueOptions } from "./queue/ordered-queue.js";
 import type { QueueOptions } from "./queue/queue-options.js";
 import { Queue } from "./queue/queue.js";
 import type { Requests } from "./requests/requests.js";
@@ -204,6 +206,14 @@ export class Client extends KeyValueClient {
     options: QueueOptions<Input, Output> = NO_OPTIONS,
   ): Queue<Input, Output> {
     return new Queue(this, this.#streams, name, options);
+  }
+
+  /** Returns a handle to a queue that keeps each key's items in order. Nothing is sent. Fails like `queue`. */
+  orderedQueue<Input = unknown, Output = Input>(
+    name: string,
+    options: OrderedQueueOptions<Input, Output> = NO_OPTIONS,
+  ): OrderedQueue<Input, Output> {
+    return new OrderedQueue(this, this.#streams, name, options);
   }
 
   /** Lists the names of the work queues. Fails like `get`. */

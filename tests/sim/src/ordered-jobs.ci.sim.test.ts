@@ -1,4 +1,4 @@
-// Runs the workload `ordered-jobs` under every fault, on examples/src/ordered-queue.ts and on copies with a planted bug.
+// Runs the workload `ordered-jobs` under every fault, on the client as it is and with planted bugs.
 import { byTier, commandOf, seed, seeds } from "@raftkv/kit";
 import { misfitOf } from "@raftkv/kit/sim";
 import type { Patch } from "@raftkv/kit/sim";
@@ -11,55 +11,63 @@ const FULL = { workloads: ["ordered-jobs"], faults: FAULTS.map(({ name }) => nam
 const BRIEF = { ...FULL, isBrief: true };
 const MUTANT_SEEDS_MAX = 40;
 
-const bug = (says: string, original: string, replacement: string, symptom: RegExp) => ({
+const bugIn = (file: string) => (says: string, original: string, replacement: string, symptom: RegExp) => ({
   says,
   symptom,
-  patch: { file: "examples/src/ordered-queue.ts", original, replacement } satisfies Patch,
+  patch: { file: `packages/client/src/queue/${file}.ts`, original, replacement } satisfies Patch,
 });
+const [ofRun, ofAdd, ofItems, ofWait] = [
+  bugIn("worker/held-key"),
+  bugIn("ordered-queue"),
+  bugIn("items"),
+  bugIn("waiting"),
+];
 
-const STUCK = /every item ends/;
+const STUCK = /every item ends|out of order/;
+const WRONG_END = /the wait for/;
 const MUTANTS = [
-  bug(
-    "a run that handles an item reads the tail",
-    "stored === null && next > (await numberAt(tx, tail))",
-    "next > (await numberAt(tx, tail))",
+  ofRun(
+    "an item's commit depends on the tail",
+    "if (item === null) reads.push",
+    "reads.push",
     /a conflict repeats the handler/,
   ),
-  bug("a run that handles an item enqueues no successor", "tx.enqueue(this.#jobOf(job.id));", "", STUCK),
-  bug(
-    "a key ends without a check of what its last run has read",
-    "for (const counter of [head, tail]) tx.delete(counter);",
-    "",
-    STUCK,
-  ),
-  bug(
+  ofRun("a key that goes on gets no successor", "[advance, ...this.#successor()]", "[advance]", STUCK),
+  ofRun("a key ends although an add has slipped in", ".if(isSameTail)", "", STUCK),
+  ofRun("a key ends although its handler has added to it", " || keys.get(tailName) === true", "", STUCK),
+  ofAdd(
     "only a key's first add enqueues its job",
     "tx.enqueue(this.#jobOf(key));",
     `const job = this.#jobOf(key);
-    void tx.get(this.#placesOf(key).tail).then((tail) => tail === null && tx.enqueue(job)).catch(() => {});`,
+    void tx.get(folder.tail).then((tail) => tail === null && tx.enqueue(job)).catch(() => {});`,
     /every item ends \(removed /,
   ),
-  bug(
-    "a missing item ends its key",
-    "stored === null && next > (await numberAt(tx, tail))",
-    "stored === null",
-    /every item ends|out of order/,
+  ofAdd(
+    "two adds in one transaction take the same number",
+    "tx.increment(folder.tail);",
+    "tx.put(folder.tail, String(numberIn(await tx.get(folder.tail)) + 1));",
+    STUCK,
   ),
-  bug(
+  ofItems(
     "the items lie outside the queue's prefix",
-    "`queues/${this.jobs.name}/ordered/",
-    "`ordered/${this.jobs.name}/",
+    "`${itemsPrefix(queue)}",
+    "`x/${itemsPrefix(queue)}",
     /outside the queue's prefix/,
   ),
-  bug(
-    "two adds in one transaction take the same number",
-    "tx.increment(tail);",
-    "tx.put(tail, String((await numberAt(tx, tail)) + 1));",
-    /every item ends|out of order/,
+  ofItems("an item's id is its place", "\\n${createRevision}\\n`).update(value)", "`)", /no id of its own/),
+  ofWait("a wait watches only from now on", "fromRevision: unfinishedAt + 1, ", "", WRONG_END),
+  ofWait(
+    "a wait takes the result of an earlier job or step",
+    'if (outcome !== "unfinished") return outcome;',
+    `const result = await client.get(layout.result + id, { signal });
+    if (result !== null) return describeEnded(context, "done", result, { signal });
+    if (outcome !== "unfinished") return outcome;`,
+    WRONG_END,
   ),
+  ofWait("a wait overlooks a death", 'pointer?.text() === ""', "false", WRONG_END),
 ];
 
-describe("The example of jobs in order for each key", () => {
+describe("Jobs in order for each key (C35), and waits for jobs (C34)", () => {
   let runSeed: RunSeed;
 
   before(async () => {

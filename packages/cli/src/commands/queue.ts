@@ -2,6 +2,7 @@ import type { Argv } from "yargs";
 import type { Chosen } from "@raftkv/base/command";
 import { clusterOptions, flagOption, requiredOperand, textOption } from "../input/shared-options.js";
 import { add, pause, promote, purge, remove, resume, retry, unschedule } from "./queue/change.js";
+import { keys, skip } from "./queue/ordered.js";
 import { JOB_STATES, get, jobs, list, show, status } from "./queue/look.js";
 
 export function register(parser: Argv, chosen: Chosen): Argv {
@@ -38,6 +39,15 @@ export function register(parser: Argv, chosen: Chosen): Argv {
           .option("limit", textOption("the maximum number of jobs in each state", "20"))
           .example("$0 queue jobs mail --state active", "which worker runs each job, and since when"),
       chosen.runs(jobs),
+    )
+    .command(
+      "keys <name>",
+      "show each key's backlog and error in an ordered queue",
+      (command) =>
+        withName(command)
+          .option("limit", textOption("the maximum number of keys", "20"))
+          .example("$0 queue keys hooks", "the dead keys come first"),
+      chosen.runs(keys),
     )
     .command(
       "get <name> <id>",
@@ -78,13 +88,22 @@ export function register(parser: Argv, chosen: Chosen): Argv {
     )
     .command(
       "retry <name> [id]",
-      "give a dead job all its attempts again",
+      "give a dead job or key all its attempts again",
       (command) =>
         withName(command)
           .positional("id", { type: "string", describe: "the id that `queue jobs` prints" })
           .option("all", flagOption("retry all dead jobs"))
           .example("$0 queue retry mail --all", "after the cause of the failures is fixed"),
       chosen.runs(retry),
+    )
+    .command(
+      "skip <name> <key>",
+      "drop the dead item that holds up a key of an ordered queue",
+      (command) =>
+        withName(command)
+          .positional("key", requiredOperand("the key that `queue keys` prints"))
+          .example("$0 queue skip hooks tenant-7", "the key goes on with its next item"),
+      chosen.runs(skip),
     )
     .command(
       "promote <name> <id>",
@@ -94,7 +113,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
     )
     .command(
       "remove <name> <id>",
-      "remove a job in any state",
+      "remove a job in any state, or a key with all its items",
       (command) =>
         withId(command).example("$0 queue remove mail welcome-ann", "a running handler is told to stop"),
       chosen.runs(remove),

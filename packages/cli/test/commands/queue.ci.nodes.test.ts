@@ -71,6 +71,30 @@ describe("raftkv queue", () => {
     );
   });
 
+  it("shows, skips, retries and removes the keys of an ordered queue, and refuses to purge it", async () => {
+    const client = await connectClient();
+    const hooks = client.namespace("web/").orderedQueue("hooks", { attempts: 1 });
+    const line = (words: string): string => `queue ${words} --namespace web/`;
+    for (const event of ["bad", "good"]) await hooks.add("tenant-7", event);
+    const worker = hooks.work(() => Promise.reject(new Error("status 500")), { onError() {} });
+    await until("the key is dead", async () => (await hooks.jobs.counts()).dead === 1);
+    await worker.close();
+    await hooks.add("a", 1);
+    expect(await must(line("keys hooks"))).to.match(
+      /^KEY +ITEMS +STATE +FAILURES +FIRST +ERROR\ntenant-7 +2 +dead +1 +"bad" +status 500\na +1 +waiting +0 +1 +-\n$/,
+    );
+    expect(await stderrOf(line("keys hooks --limit 1"))).to.contain("more than 1 keys");
+    expect(await refused(line("purge hooks --yes"))).to.equal("2 USAGE");
+    expect(await must(line("skip hooks tenant-7"))).to.equal('1 item skipped: "bad"\n');
+    expect(await refused(line("skip hooks tenant-7"))).to.equal("1 JOB_NOT_FOUND");
+    await hooks.jobs.purge("all");
+    expect(await must(line("keys hooks"))).to.match(/\ntenant-7 +1 +stopped +0 +"good"/);
+    await must(line("retry hooks tenant-7"));
+    await must(line("remove hooks a"));
+    expect(await must(line("keys hooks"))).to.match(/ERROR\ntenant-7 +1 +waiting +0 +"good" +-\n$/);
+    expect(await refused(line("keys hoks"))).to.equal("1 QUEUE_NOT_FOUND");
+  });
+
   it("lists, shows, promotes and removes the jobs of every state", async () => {
     const client = await connectClient();
     const queue = client.queue("scan");

@@ -169,10 +169,12 @@ export async function promoteJob(
   return false;
 }
 
+/** @param more deletions that are committed with the job's, such as those of an ordered queue's items. */
 export async function removeJob(
   context: QueueContext,
   id: string,
   options: RequestOptions,
+  more: readonly Operation[] = [],
 ): Promise<boolean> {
   const { client, layout } = context;
   for (;;) {
@@ -184,13 +186,14 @@ export async function removeJob(
     // A job without a key under `job` is still in its first entry, whose name is the id.
     const kv =
       pointer ?? (firstEntry !== null && decodeJob(firstEntry.value).id === null ? firstEntry : null);
-    if (kv === null) return result !== null && deleteKey(context, layout.result + id, options);
-    const { succeeded } = await client
+    if (kv === null && more.length === 0)
+      return result !== null && deleteKey(context, layout.result + id, options);
+    const removed = await client
       .txn()
-      .if(compare(kv.key).modRevision.equals(kv.modRevision))
-      .then(...removal(layout, id, pointer?.text() ?? id))
+      .if(compare(kv?.key ?? layout.job + id).modRevision.equals(kv?.modRevision ?? 0))
+      .then(...removal(layout, id, pointer?.text() ?? id), ...more)
       .commit(options);
-    if (succeeded) return true;
+    if (removed.succeeded) return removed.results.some((one) => one.kind === "delete" && one.deleted > 0);
   }
 }
 
@@ -293,7 +296,7 @@ export function removal(
 }
 
 /** Commits independent transactions together, and returns the number of those that succeeded. */
-async function commitEach(
+export async function commitEach(
   { client }: QueueContext,
   all: readonly (Operation | Txn)[],
   options: RequestOptions,

@@ -7,6 +7,7 @@ import type { KeyValue } from "../model/key-value.js";
 import type { OperationResult, PutFields } from "../model/operations.js";
 import type { GetOptions, RequestOptions } from "../options/options.js";
 import type { RecipeClient } from "../recipes/recipe-client.js";
+import type { StmBody } from "../recipes/stm-attempt.js";
 import type { StmContext } from "../recipes/stm.js";
 import type { StreamContext } from "../reading/stream-context.js";
 import type { Stream } from "../stream/stream.js";
@@ -19,6 +20,7 @@ import type { Isolation } from "./worker/isolation.js";
 export interface QueueClient extends RecipeClient {
   put(key: string, value: Bytes, options?: PutFields & RequestOptions): Promise<unknown>;
   count(keys: Range, options?: GetOptions): Promise<number>;
+  stm<Result>(body: StmBody<Result>, options?: RequestOptions): Promise<Result>;
   stream(name: string): Stream<string>;
 }
 

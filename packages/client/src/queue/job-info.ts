@@ -209,7 +209,7 @@ async function describeEntry(
   return { ...info, sinceMs: readyAtMsOf(name) };
 }
 
-async function describeEnded(
+export async function describeEnded(
   reader: QueueReader,
   state: "dead" | "done",
   { key, value }: KeyValue<string>,

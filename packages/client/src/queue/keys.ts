@@ -76,6 +76,11 @@ export class Layout {
   }
 }
 
+/** Returns the prefix of an ordered queue's items. The queue's permission and its export cover it. */
+export function itemsPrefix(name: string): string {
+  return `${QUEUES_PREFIX}${name}/ordered/`;
+}
+
 export function rootOf({ due }: Layout): string {
   return due.slice(0, -"due/".length);
 }

@@ -51,6 +51,7 @@ import type {
 } from "./queue-options.js";
 import { declareSchedule, doubtAbout, listSchedules } from "./schedules.js";
 import type { Schedule } from "./schedules.js";
+import { waitForJob } from "./waiting.js";
 import { Worker } from "./worker/worker.js";
 
 const ATTEMPTS_MAX = 1_000_000;
@@ -151,6 +152,15 @@ export class Queue<Input = unknown, Output = Input> {
     const name = toName("job's id", id);
     const request = checkedRequestOptions("get", options);
     return readJob(this.#context, name, await timeOf(this.#context, request), request);
+  }
+
+  /**
+   * Waits until a job is done or dead, and returns it. Returns null if the job is removed or unknown (C34).
+   * `timeoutMs` limits the whole wait, which otherwise outlasts every outage. The job goes on either way.
+   * @throws {RaftKvError} INVALID_ARGUMENT if the job is unfinished and has no `keepMs`, or TIMEOUT.
+   */
+  async wait(id: string, options: RequestOptions = NO_OPTIONS): Promise<JobInfo | null> {
+    return waitForJob(this.#context, toName("job's id", id), checkedRequestOptions("wait", options));
   }
 
   /** Lists the jobs of one state, page by page. Fails like `get`. */
@@ -281,7 +291,7 @@ export class Queue<Input = unknown, Output = Input> {
   }
 }
 
-function checkedRequestOptions(call: string, options: RequestOptions): RequestOptions {
+export function checkedRequestOptions(call: string, options: RequestOptions): RequestOptions {
   REQUEST_OPTIONS.check(call, options);
   return requestOptionsOf(options);
 }

@@ -5,6 +5,8 @@ const ofOrder = (file: string) => mutantsIn(`queue/${file}.ts`, "queue/order");
 const ofAttempts = (file: string) => mutantsIn(`queue/${file}.ts`, "queue/attempts");
 const ofSchedules = (file: string) => mutantsIn(`queue/${file}.ts`, "queue/schedules");
 const ofRuns = (file: string) => mutantsIn(`queue/${file}.ts`, "queue/runs");
+const ofKeys = (file: string) => mutantsIn(`queue/${file}.ts`, "queue/keyed");
+const ofWaits = mutantsIn("queue/waiting.ts", "queue/waiting");
 
 /** Errors in the controls of a queue. The simulator's table has those that need faults to show. */
 export const QUEUE_MUTANTS: readonly Mutant[] = [
@@ -24,6 +26,28 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   mutantsIn("queue/worker/held-job.ts", "queue/quota")("F19", "a refused job never slows down", [
     "refusals: refusals + 1",
     "refusals",
+  ]),
+  ofWaits("C34", "an earlier result answers", ["result.modRevision <= unfinishedAt", "false"]),
+  ofWaits("C34", "a compacted revision is read for ever", ['error.code === "COMPACTED"', "false"]),
+  ofWaits("C34", "a job without keepMs is awaited", [".extras?.keepMs !== undefined", " !== undefined"]),
+  ofKeys("worker/held-key")("C35", "a busy key takes no turns", [" && this.epoch.isUncontested()", ""]),
+  ofKeys("worker/held-key")("C35", "an item inherits failures", [
+    "this.stored.failed === 0 && this.stored.extras === undefined && ",
+    "",
+  ]),
+  ofKeys("worker/held-key")("C35", "a deleted item commits", [
+    ", compare(place).modRevision.equals(item?.modRevision ?? 0)]",
+    "]",
+  ]),
+  ofKeys("worker/held-key")("F19", "a busy key gets no leeway in a full prefix", [".catch(unlessQuota)", ""]),
+  ofKeys("worker/job-run")("C35", "a run without an item uses a permit", [" && !this.#job.isEmpty", ""]),
+  ofKeys("worker/job-run")("C35", "a later item is not told of its removal", [
+    "this.#latest !== null",
+    "false",
+  ]),
+  ofKeys("ordered-queue")("C35", "an item is skipped twice", [
+    "[unlessChanged(dead, writes)]",
+    "[unlessChanged({ ...dead, key: 'none', modRevision: 0 } as never, writes)]",
   ]),
   ofOrder("worker/backlog")("C17", "a lower line is served while a higher one is unread", [
     "if (line.hasUnreadDue(nowMs)) break;",

@@ -1,6 +1,6 @@
 // Helpers that the `raftkv queue` commands share.
-import type { Client, Queue } from "@raftkv/client";
-import { Layout, rootOf } from "@raftkv/client/internal/names";
+import type { Client, Queue, RaftKvError } from "@raftkv/client";
+import { Layout, itemsPrefix, rootOf } from "@raftkv/client/internal/names";
 import { shellWord } from "@raftkv/node/visible-text";
 import type { Context } from "@raftkv/base/command";
 import { CliError, EXIT } from "@raftkv/base/command";
@@ -88,10 +88,20 @@ export async function whyEmpty(
 }
 
 /** A queue exists if it has any key or, as a queue without jobs may have none, its `time` stream. */
-async function exists(client: Client, { name }: Queue): Promise<boolean> {
-  const layout = new Layout(name);
+async function exists(client: Client, queue: Queue): Promise<boolean> {
+  const layout = new Layout(queue.name);
   const { entries } = await client.getRange({ prefix: rootOf(layout) }, { limit: 1, keysOnly: true });
-  return entries.length > 0 || (await client.stream(layout.time).info()) !== null;
+  if (entries.length > 0 || (await hasItems(client, queue))) return true;
+  return (await client.stream(layout.time).info()) !== null;
+}
+
+/** Returns whether the queue is an ordered one with items. A user may be allowed to read only the keys of jobs. */
+export async function hasItems(client: Client, { name }: Queue): Promise<boolean> {
+  const page = client.getRange({ prefix: itemsPrefix(name) }, { limit: 1, keysOnly: true });
+  return page.then(
+    ({ entries }) => entries.length > 0,
+    (error: RaftKvError) => (error.code === "PERMISSION_DENIED" ? false : Promise.reject(error)),
+  );
 }
 
 function noQueue({ name }: Queue): string {

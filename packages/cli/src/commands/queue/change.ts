@@ -14,6 +14,7 @@ import { sayDone } from "../../output/output.js";
 import {
   STATES,
   cellOf,
+  hasItems,
   hintAtPause,
   hinted,
   jobNotFound,
@@ -66,6 +67,11 @@ export async function add(
   return sayDone(context, argv.json, id, { id });
 }
 
+/** In an ordered queue, the id of a job is a key, and stands for its items too. */
+async function keysOrJobs(client: Client, queue: Queue): Promise<Pick<Queue, "retry" | "remove">> {
+  return (await hasItems(client, queue)) ? client.orderedQueue(queue.name) : queue;
+}
+
 export async function retry(
   context: Context,
   argv: QueueArguments & Texts<"id"> & { all: boolean },
@@ -74,7 +80,7 @@ export async function retry(
   const id = argv.id === undefined ? null : nonEmptyText("ID", argv.id);
   const retried = await withQueue(context, argv, async (queue, hint, client) => {
     if (id !== null) {
-      if (await queue.retry(id)) return 1;
+      if (await (await keysOrJobs(client, queue)).retry(id)) return 1;
       throw jobNotFound("dead job", id, await hint());
     }
     const count = await queue.retryAll();
@@ -92,6 +98,10 @@ export async function purge(
 ): Promise<ExitCode> {
   const which = purgedJobs(argv);
   const removed = await withQueue(context, argv, async (queue, hint, client) => {
+    if (which !== "done" && (await hasItems(client, queue)))
+      throw usageError(
+        "a purge would leave the items of this ordered queue: use `queue skip` or `queue remove` for each key",
+      );
     const counts = await queue.status();
     if (!argv.yes) {
       const allStates = counts.done > 0 ? [...STATES, "done" as const] : STATES;
@@ -155,7 +165,8 @@ export async function promote(context: Context, argv: QueueArguments & { id: str
 
 export async function remove(context: Context, argv: QueueArguments & { id: string }): Promise<ExitCode> {
   const id = nonEmptyText("ID", argv.id);
-  if (!(await withExistingQueue(context, argv, (queue) => queue.remove(id)))) throw jobNotFound("job", id);
+  const removal = async (queue: Queue, client: Client) => (await keysOrJobs(client, queue)).remove(id);
+  if (!(await withExistingQueue(context, argv, removal))) throw jobNotFound("job", id);
   return sayDone(context, argv.json, "1 job removed", { removed: 1 });
 }
 

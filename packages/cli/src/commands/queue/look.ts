@@ -193,6 +193,6 @@ function jsonOf(value: unknown): string | null {
   return value === undefined ? null : JSON.stringify(value);
 }
 
-function jsonCell(value: unknown): string | null {
+export function jsonCell(value: unknown): string | null {
   return value === undefined ? null : cellOf(JSON.stringify(value));
 }

@@ -9,6 +9,7 @@ export interface WorkerConfig {
   readonly context: QueueContext;
   readonly schema: Schema<unknown, unknown> | null;
   readonly handler: JobHandler;
+  readonly isOrdered: boolean;
   readonly concurrency: number;
   readonly timeLimitMs: number | null;
   readonly rate: Rate | null;
@@ -19,12 +20,16 @@ export interface WorkerConfig {
 /** The state that all parts of one epoch share. An epoch is the work that a worker does under one lease. */
 export interface RunContext extends WorkerConfig {
   readonly batcher: Batcher;
+  /** For keys of an ordered queue, a guess at the next item's number, which saves a round trip if it is right. */
+  readonly nextItems: Map<string, number>;
   readonly lease: Lease;
   readonly renewals: Renewals;
   /** Aborts when the epoch ends. */
   readonly signal: AbortSignal;
   /** Makes the epoch look at its state again in the next turn of the event loop. */
   readonly wake: () => void;
+  /** Returns whether a job may stay with this worker for another run, because nothing else wants its turn. */
+  readonly isUncontested: () => boolean;
   /** Ends the epoch and lets its lease expire, which returns its jobs to the queue. */
   readonly abandon: (reason: unknown) => void;
 }

@@ -32,6 +32,7 @@ export class HandlerJob implements Job {
   };
 
   readonly id: string;
+  declare readonly key?: string;
   readonly data: unknown;
   readonly attempt: number;
   readonly attempts: number;
@@ -41,8 +42,9 @@ export class HandlerJob implements Job {
   declare readonly signal: AbortSignal;
   declare readonly [CONTROLS]: Controls;
 
-  constructor({ attempt, id, stored }: HeldJob, data: unknown, controls: Controls) {
-    this.id = id;
+  constructor({ attempt, identity, stored }: HeldJob, data: unknown, controls: Controls) {
+    this.id = identity.id;
+    if (identity.key !== undefined) this.key = identity.key;
     this.data = data;
     this.attempt = attempt;
     this.attempts = stored.attempts;

@@ -36,12 +36,16 @@ export class HeldJob {
   readonly stored: StoredJob;
   readonly id: string;
   readonly attempt: number;
+  /** Whether the job has nothing for a handler to do. Only a key of an ordered queue can be empty, or kept. */
+  isEmpty = false;
+  /** Whether `finish` has left the entry as it is, so that another run must follow under the same claim. */
+  isKept = false;
   /** The context that all jobs under the worker's current lease share. */
-  readonly #epoch: RunContext;
+  protected readonly epoch: RunContext;
   readonly #key: string;
 
   constructor(epoch: RunContext, entry: Entry) {
-    this.#epoch = epoch;
+    this.epoch = epoch;
     this.entry = entry;
     this.#key = epoch.context.layout.due + entry.name;
     this.stored = decodeJob(entry.value);
@@ -49,25 +53,35 @@ export class HeldJob {
     this.attempt = this.stored.failed + 1;
   }
 
+  /** Whether the data is stored apart from the entry. */
+  get hasPayload(): boolean {
+    return this.stored.data.length === 0 && this.stored.isDamaged !== true;
+  }
+
+  /** The fields by which a handler knows what it runs. */
+  get identity(): { readonly id: string; readonly key?: string } {
+    return { id: this.id };
+  }
+
   /** Commits `operations` and resolves with their results, or with null if the entry is gone. */
   async ifUnchanged(...operations: Operation[]) {
     const step = txn()
       .if(this.#isUnchanged())
       .then(...operations);
-    const result = await this.#epoch.batcher.commit({ operation: toOperation(step) });
+    const result = await this.epoch.batcher.commit({ operation: toOperation(step) });
     return result.kind === "txn" && result.succeeded ? result.results : null;
   }
 
   /** Reads data that is stored apart from the entry. Resolves with null if the entry is gone. */
   async readPayload(): Promise<Uint8Array | null> {
-    const { context, signal } = this.#epoch;
+    const { context, signal } = this.epoch;
     const key = context.layout.payload + this.id;
     // Both reads resolve with undefined if the entry is gone, and with null if only the payload is missing.
     const readTogether = async () => (await this.ifUnchanged(get(key)))?.map(found)[0];
     // A value that is too large for a transaction's reply is read alone. It is this job's if the entry is unchanged
     // afterwards.
     const readAlone = async () => {
-      const alone = await this.#outlastOutage(() => context.client.get(key, { signal }));
+      const alone = await this.outlastOutage(() => context.client.get(key, { signal }));
       return (await this.ifUnchanged()) === null ? undefined : alone;
     };
     const kv = await readTogether().catch(ifTooLarge(readAlone));
@@ -81,23 +95,23 @@ export class HeldJob {
     { compares, operations }: ReturnType<Attempt["changes"]>,
     result: unknown,
   ): Promise<Ending> {
-    const { layout } = this.#epoch.context;
+    const { layout } = this.epoch.context;
     const { data, extras, id } = this.stored;
     const ownKeys = [this.#key];
     if (id !== null) ownKeys.push(layout.job + id);
     if (data.length === 0) ownKeys.push(layout.payload + this.id);
     const resultWrites = extras?.keepMs === undefined ? [] : [this.#resultPut(result, extras.keepMs)];
-    if (operations.length === 0) return this.#end([...ownKeys.map((key) => del(key)), ...resultWrites]);
+    if (operations.length === 0) return this.end([...ownKeys.map((key) => del(key)), ...resultWrites]);
     // The handler may have enqueued a successor with this job's id. Its check for a free id would fail, because
     // compares see the state before the transaction. Its writes are therefore applied without that check.
-    const successor = operations.find((operation) => this.#hasOwnId(operation));
+    const successor = operations.find((operation) => this.hasOwnId(operation));
     const successorWrites = successor?.nested?.then ?? [];
     const successorKeys = successorWrites.map(({ op }) =>
       op.kind === "put" ? asBuffer(op.key).toString() : null,
     );
     const deletions = ownKeys.filter((key) => !successorKeys.includes(key)).map((key) => del(key));
     const others = operations.filter((operation) => operation !== successor);
-    return this.#end([...deletions, ...others, ...successorWrites, ...resultWrites], compares, tx.keys(""));
+    return this.end([...deletions, ...others, ...successorWrites, ...resultWrites], compares, tx.keys(""));
   }
 
   /** Counts the attempt, and makes the job wait for its backoff. */
@@ -107,7 +121,7 @@ export class HeldJob {
 
   /** Counts the attempt, and moves the job to the dead jobs. */
   async bury(error: unknown): Promise<Ending> {
-    const { clock, layout } = this.#epoch.context;
+    const { clock, layout } = this.epoch.context;
     const diedAtMs = (await this.#readClock()) ? Math.floor(clock.earliestMs) : Date.now();
     const pointer = put(layout.job + this.id, "");
     return this.#move(layout.dead + this.id, { ...this.#failedWith(error), diedAtMs }, [pointer]);
@@ -125,7 +139,7 @@ export class HeldJob {
 
   /** Returns the job to its place without counting the attempt. No claim lists the entry's new version. */
   giveBack(): Promise<Ending> {
-    return this.#end([put(this.#key, this.entry.value)]);
+    return this.end([put(this.#key, this.entry.value)]);
   }
 
   /** Counts the attempt of a worker that has died. Several workers may try this at once, and one of them succeeds. */
@@ -135,14 +149,14 @@ export class HeldJob {
     if (this.attempt < attempts) {
       // After its first attempt the job keeps its entry's name, and so its position. After later crashes, random delays
       // separate the jobs that crashed together.
-      if (this.attempt === 1) await this.#end([put(this.#key, encodeJob(crashedJob))]);
+      if (this.attempt === 1) await this.end([put(this.#key, encodeJob(crashedJob))]);
       else await this.#reschedule(crashedJob, Math.ceil(Math.random() * this.#backoffMs));
       return;
     }
     const suffix = earlierError === null ? "" : `; an earlier attempt failed with: ${earlierError}`;
     const message = `the worker died or lost its lease during the last attempt${suffix}`;
     if ((await this.bury(message)) === "committed")
-      this.#epoch.report(new Error(message), { id: this.id, attempt: this.attempt, isDead: true });
+      this.epoch.report(new Error(message), { id: this.id, attempt: this.attempt, isDead: true });
   }
 
   get #backoffMs(): number {
@@ -156,9 +170,9 @@ export class HeldJob {
   }
 
   /** Returns whether the operation enqueues a job with this job's id into this queue. */
-  #hasOwnId(operation: Operation): boolean {
+  protected hasOwnId(operation: Operation): boolean {
     const { id, namespace, op } = operation as Partial<JobOperation>;
-    const { layout, stm } = this.#epoch.context;
+    const { layout, stm } = this.epoch.context;
     if (id !== this.id || namespace !== stm.prefix || op?.kind !== "txn") return false;
     return asBuffer(op.compares[0]?.range.start ?? NO_DATA).toString() === layout.job + id;
   }
@@ -168,7 +182,7 @@ export class HeldJob {
    * stored is dropped instead of causing another attempt.
    */
   #resultPut(returned: unknown, keepMs: number): Operation {
-    const { context, report } = this.#epoch;
+    const { context, report } = this.epoch;
     const { valueBytes } = context.limits();
     const done = { ...this.stored, id: this.id, diedAtMs: context.clock.shownMs };
     const store = (value: Uint8Array) =>
@@ -194,7 +208,7 @@ export class HeldJob {
 
   /** Moves the job to a new entry that is due after `delayMs`. */
   async #reschedule(job: StoredJob, delayMs: number): Promise<Ending> {
-    const { clock, layout } = this.#epoch.context;
+    const { clock, layout } = this.epoch.context;
     const hasTime = await this.#readClock();
     // Without the cluster's time, the entry gets the due time 0, and an expiring key enforces the delay.
     const name = nameInLine(hasTime ? clock.nameAfter(delayMs) : clock.nameAt(0), job.extras);
@@ -206,7 +220,7 @@ export class HeldJob {
   /** Stores the job under another key. */
   #move(key: string, job: StoredJob, writes: readonly Operation[]): Promise<Ending> {
     const store = (changes: Partial<StoredJob>, ...more: Operation[]) =>
-      this.#end([
+      this.end([
         del(this.#key),
         put(key, encodeJob({ ...job, id: this.id, ...changes })),
         ...writes,
@@ -214,7 +228,7 @@ export class HeldJob {
       ]);
     // If the cluster's limit for a value is too small, the data moves to a key of its own, and then the error is left
     // out. The remains of a damaged entry are dropped, because they must not overwrite an intact payload.
-    const payloadKey = this.#epoch.context.layout.payload + this.id;
+    const payloadKey = this.epoch.context.layout.payload + this.id;
     const payloadWrites = job.data.length === 0 || job.isDamaged === true ? [] : [put(payloadKey, job.data)];
     const extras = { ...job.extras, refusals: undefined, stack: undefined, trace: undefined };
     return store({})
@@ -224,9 +238,9 @@ export class HeldJob {
 
   /** Reads the cluster's time. Resolves with false if that is refused, for example at the limit of streams. */
   async #readClock(): Promise<boolean> {
-    const { context, report, signal } = this.#epoch;
+    const { context, report, signal } = this.epoch;
     try {
-      await this.#outlastOutage(() => context.clock.refresh());
+      await this.outlastOutage(() => context.clock.refresh());
       return true;
     } catch (error) {
       signal.throwIfAborted();
@@ -235,14 +249,14 @@ export class HeldJob {
     }
   }
 
-  async #outlastOutage<T>(request: () => Promise<T>): Promise<T> {
+  protected async outlastOutage<T>(request: () => Promise<T>): Promise<T> {
     for (let tries = 0; ; tries += 1) {
       try {
         return await request();
       } catch (error) {
         if (!willPass(error)) throw error;
         await pause(tries, null, error);
-        this.#epoch.signal.throwIfAborted();
+        this.epoch.signal.throwIfAborted();
       }
     }
   }
@@ -255,7 +269,7 @@ export class HeldJob {
    * Commits `writes`, which delete or rewrite the entry, provided that the entry and `reads` are unchanged (C15). A step
    * that is sent twice finds the entry gone, and does nothing.
    */
-  async #end(
+  protected async end(
     writes: readonly Operation[],
     reads: readonly Compare[] = [],
     keys?: ReadonlyMap<string, boolean>,
@@ -263,7 +277,7 @@ export class HeldJob {
     const end = withAll(txn(), [this.#isUnchanged(), ...reads], writes);
     // If a compare fails, reading the entry shows whether it was the entry or one of `reads` that changed.
     const operation = toOperation(reads.length === 0 ? end : end.else(get(this.#key, { keysOnly: true })));
-    const result = await this.#epoch.batcher.commit({ operation, keys });
+    const result = await this.epoch.batcher.commit({ operation, keys });
     if (result.kind !== "txn" || result.succeeded) return "committed";
     return found(result.results[0])?.modRevision === this.entry.revision ? "conflict" : "gone";
   }

@@ -17,6 +17,7 @@ import { HandlerJob, POSTPONED } from "./handler-job.js";
 import type { Controls } from "./handler-job.js";
 import { HeldJob } from "./held-job.js";
 import type { Ending } from "./held-job.js";
+import { HeldKey } from "./held-key.js";
 import { Progress } from "./progress.js";
 import { willPass } from "../../base/passing.js";
 
@@ -67,21 +68,29 @@ export class JobRun implements Controls {
   /** The transaction of the handler's latest run. */
   #tx: Attempt | null = null;
   #outcome: JobOutcome = "interrupted";
+  /** The first run under the job's claim. It hears when the entry is gone, and tells the `#latest` run. */
+  #first: JobRun = this;
+  #latest: JobRun | null = null;
 
-  constructor(epoch: RunContext, entry: Entry) {
+  constructor(
+    epoch: RunContext,
+    entry: Entry,
+    job = new (epoch.isOrdered ? HeldKey : HeldJob)(epoch, entry),
+  ) {
     this.#epoch = epoch;
-    this.#job = new HeldJob(epoch, entry);
+    this.#job = job;
     const { id, stored } = this.#job;
     this.#data = stored.isDamaged === true ? { error: damagedJob(id) } : stored.data;
   }
 
   /** Whether the data is stored apart from the entry, so that `loadPayload` must come before `run`. */
   get hasPayload(): boolean {
-    return this.#job.stored.data.length === 0 && this.#job.stored.isDamaged !== true;
+    return this.#job.hasPayload;
   }
 
-  get isVoid(): boolean {
-    return this.#isVoid;
+  /** Whether the run will call its handler, which a rate counts. */
+  get needsPermit(): boolean {
+    return !this.#isVoid && !this.#job.isEmpty;
   }
 
   get signal(): AbortSignal {
@@ -116,6 +125,7 @@ export class JobRun implements Controls {
 
   /** Called when the job's entry is deleted or rewritten. During a commit, that commit is the likely cause. */
   entryGone(): void {
+    if (this.#latest !== null) return this.#latest.entryGone();
     this.#isEntryGone = true;
     this.#deferral?.end();
     if (this.#isCommitting || this.#isVoid) return;
@@ -164,6 +174,14 @@ export class JobRun implements Controls {
       JOB_END.publish(Object.assign(this.#diagnostics, { outcome: this.#outcome }));
   }
 
+  /** Returns the run of the key's next item, if this run has ended and kept its job (C35). */
+  next(): JobRun | null {
+    if (!this.#job.isKept || this.#isEntryGone || this.#isVoid) return null;
+    const run = new JobRun(this.#epoch, this.#job.entry, this.#job);
+    run.#first = this.#first;
+    return (this.#first.#latest = run);
+  }
+
   #startTimeLimit(): void {
     const { timeLimitMs } = this.#epoch;
     if (timeLimitMs === null) return;
@@ -199,6 +217,7 @@ export class JobRun implements Controls {
       this.#stop?.signal.throwIfAborted();
       this.#postponedMs = null;
       this.#tx = tx;
+      if (this.#job.isEmpty) return undefined;
       // The data is parsed for each run, because a handler may change it.
       const job = new HandlerJob(this.#job, decodeJson(data, schema, "the job's data"), this);
       renewals.keepUp();

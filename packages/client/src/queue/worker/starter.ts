@@ -48,7 +48,10 @@ export class Starter {
 
   /** Accepts a won job. With `isHeldBack`, `queue.promote` may be moving the job, so it is returned instead of run. */
   add(entry: Entry, isHeldBack: boolean): JobRun {
-    const run = new JobRun(this.#epoch, entry);
+    return this.#accept(new JobRun(this.#epoch, entry), isHeldBack);
+  }
+
+  #accept(run: JobRun, isHeldBack: boolean): JobRun {
     if (isHeldBack) void run.giveBack();
     else if (run.hasPayload) void this.#load(run);
     else this.#readyRuns.push(run);
@@ -61,8 +64,8 @@ export class Starter {
   }
 
   /**
-   * Starts as many handlers as may run now. `wake` asks the worker to call this again. A run is void if its job was
-   * removed or the epoch is over, and it then uses no permit of the rate limit.
+   * Starts as many handlers as may run now. `wake` asks the worker to call this again. A run that will not call its
+   * handler uses no permit of the rate limit.
    */
   start(): void {
     const { concurrency, lease, wake } = this.#epoch;
@@ -77,7 +80,7 @@ export class Starter {
     this.#isRenewed = false;
     while (this.#readyRuns.length > 0 && this.#running.runs.size < concurrency) {
       if (lease.remainingMs <= leftMsMin) return this.#awaitRenewal();
-      const needsPermit = this.#readyRuns[0]?.isVoid === false;
+      const needsPermit = this.#readyRuns[0]?.needsPermit === true;
       // The job's rate permit has expired since the claim. If no new one is coming soon, the waiting jobs are returned.
       if (needsPermit && this.#permits?.use() === false)
         return this.#permits.isUsedUp ? this.giveBack() : undefined;
@@ -108,6 +111,9 @@ export class Starter {
     this.#running.runs.add(run);
     await run.run();
     this.#running.runs.delete(run);
+    const next = run.next();
+    // If another job has taken the handler meanwhile, the key returns to the queue, where any worker can have it.
+    if (next !== null) this.#accept(next, this.#running.runs.size + this.pending >= this.#epoch.concurrency);
     this.#running.onEnded();
   }
 }

@@ -102,10 +102,15 @@ export class WorkerEpoch {
     this.#shared = {
       ...config,
       batcher,
+      nextItems: new Map(),
       lease,
       renewals: lease[RENEWALS],
       signal,
       wake: () => this.wake(),
+      isUncontested: () =>
+        config.rate === null &&
+        !this.#isDraining &&
+        this.#view?.backlog.countDue(context.clock.latestMs) === 0,
       abandon,
     };
     this.#name = name;

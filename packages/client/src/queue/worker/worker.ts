@@ -48,6 +48,7 @@ export class Worker {
     schema: Schema<unknown, unknown> | null,
     handler: JobHandler,
     options: WorkerOptions,
+    { isOrdered = false } = {},
   ) {
     WORKER_OPTIONS.check("work", options);
     toFunction("the handler", handler);
@@ -66,7 +67,17 @@ export class Worker {
       if (!hasWarned) warnOfMisuse(context.name, UNRETURNED_POSTPONE);
       hasWarned = true;
     };
-    this.#config = { context, schema, handler, concurrency, timeLimitMs, rate, report, warnOfPostpone };
+    this.#config = {
+      context,
+      schema,
+      handler,
+      isOrdered,
+      concurrency,
+      timeLimitMs,
+      rate,
+      report,
+      warnOfPostpone,
+    };
     this.#workEnded = this.#work(ttlSeconds);
   }
 

@@ -214,7 +214,7 @@ describe("JobRun (C15)", () => {
       const { run } = setUp({ value: WITHOUT_DATA });
       mock.method(HeldJob.prototype, "readPayload", async () => null);
       await run.loadPayload();
-      expect(run.isVoid).to.equal(true);
+      expect(run.needsPermit).to.equal(false);
     });
   });
 

@@ -1,14 +1,13 @@
-// Three producers and three workers run the code of examples/src/ordered-queue.ts. The transaction that adds an item
+// Three producers and three workers use an ordered queue (C35). The transaction that adds an item
 // also appends it to one stream, and the one that ends it appends it to another. Both streams must agree for each key.
 import { PermanentError } from "@raftkv/client";
-import type { Client, Job, RaftKvError, Stm } from "@raftkv/client";
-import { NothingDone } from "@raftkv/jepsen-lite/run/load";
+import type { Client, OrderedJob, OrderedQueue, RaftKvError, Stm } from "@raftkv/client";
 import { unlessOfClient } from "@raftkv/jepsen-lite/run/workloads/queue-operator";
 import { until } from "@raftkv/kit";
 import { recordsOf } from "@raftkv/kit/model";
 import { pause } from "@raftkv/kit/sim";
-import { OrderedQueue } from "../../../../../examples/src/ordered-queue.js";
 import { Examiner, all, judgedAtOnce } from "../ledger/examiner.js";
+import { waitForJobs } from "./job-waits.js";
 import type { Stage, Workload } from "./workload.js";
 
 const NAME = "ordered-jobs";
@@ -35,6 +34,8 @@ interface Run {
   /** The handler has run with these signals. An attempt keeps its signal when a conflict repeats its handler. */
   readonly signals: WeakSet<AbortSignal>;
   readonly postponed: Set<number>;
+  /** The item that each `job.id` has stood for, and the reverse. */
+  readonly names: Map<string | number, string | number>;
 }
 
 const RUNS = new WeakMap<Stage["load"], Run>();
@@ -43,7 +44,13 @@ export const orderedJobs: Workload = {
   name: NAME,
   faultsMs: 10_000,
   async start(stage) {
-    const run: Run = { lastId: 0, isMended: false, signals: new WeakSet(), postponed: new Set() };
+    const run: Run = {
+      lastId: 0,
+      isMended: false,
+      signals: new WeakSet(),
+      postponed: new Set(),
+      names: new Map(),
+    };
     RUNS.set(stage.load, run);
     const part = (): Stage => ({ ...stage, random: stage.random.fork() });
     for (let at = 0; at < 3; at += 1) {
@@ -51,6 +58,7 @@ export const orderedJobs: Workload = {
       replaceWorkers(part(), run, await stage.load.client());
     }
     operate(part(), await stage.load.client());
+    waitForJobs(part(), await stage.load.client());
   },
   async finish(stage, whole) {
     const [run, { client, queue }] = [RUNS.get(stage.load) as Run, open(whole)];
@@ -89,7 +97,7 @@ export const orderedJobs: Workload = {
 
 function open(whole: Client): { readonly client: Client; readonly queue: OrderedQueue<Item> } {
   const client = whole.namespace(NAMESPACE);
-  return { client, queue: new OrderedQueue<Item>(client, NAME, { attempts: 3, backoffMs: 50 }) };
+  return { client, queue: client.orderedQueue<Item>(NAME, { attempts: 3, backoffMs: 50 }) };
 }
 
 function note(tx: Stm, stream: string, item: Item): void {
@@ -104,7 +112,8 @@ function add(
   twist: Item["twist"] = null,
 ): Promise<void> {
   const item = { key, id: (run.lastId += 1), twist };
-  note(tx, ADDED, item);
+  // A poisoned item is skipped, and so never ends.
+  if (twist !== "poison") note(tx, ADDED, item);
   return queue.add(tx, key, item);
 }
 
@@ -113,7 +122,7 @@ function produce(stage: Stage, run: Run, whole: Client): void {
   const [examiner, { client, queue }] = [new Examiner(NAME, stage), open(whole)];
   load.loop(random, Math.max(200, pauseMs), async () => {
     const [one, other] = [random.pick(KEYS), random.pick(KEYS)];
-    const keys = random.pick([[one], [one], [one, other], [one, one]]);
+    const keys = random.pick([[one], [one], [one, other], [one, one], [one, one, one]]);
     const twist = random.chance(0.25) ? random.pick(TWISTS) : null;
     await examiner.ask("write", () =>
       client.stm((tx) => Promise.all(keys.map((key) => add(run, queue, tx, key, twist)))),
@@ -129,7 +138,7 @@ function replaceWorkers(stage: Stage, run: Run, first: Client): void {
     const options = { concurrency: random.pick([1, 4]), ttlSeconds: random.pick([1, 3]), onError() {} };
     return {
       client,
-      worker: queue.work((item, job, tx) => handle(stage, run, queue, item, job, tx), options),
+      worker: queue.work((job, tx) => handle(stage, run, queue, job, tx), options),
     };
   };
   let current = start(first);
@@ -148,12 +157,15 @@ async function handle(
   { cluster, random }: Stage,
   run: Run,
   queue: OrderedQueue<Item>,
-  item: Item,
-  job: Job<string>,
+  job: OrderedJob<Item>,
   tx: Stm,
 ): Promise<void> {
+  const item = job.data;
   const { id, key, twist } = item;
-  if (job.id !== key) cluster.world.fail(new Error(`item ${id} of ${key} runs as one of ${job.id}`));
+  if (job.key !== key) cluster.world.fail(new Error(`item ${id} of ${key} runs as one of ${job.key}`));
+  if ((run.names.get(job.id) ?? id) !== id || (run.names.get(id) ?? job.id) !== job.id)
+    cluster.world.fail(new Error(`item ${id} of ${key} has no id of its own`));
+  run.names.set(job.id, id).set(id, job.id);
   // Only a handler that adds an item reads anything that the producers write.
   if (run.signals.has(job.signal) && twist !== "adds")
     cluster.world.fail(new Error(`a conflict repeats the handler of item ${id} of ${key}`));
@@ -177,20 +189,16 @@ function operate({ load, random }: Stage, whole: Client): void {
   });
 }
 
-/** Retries the dead ones among these keys. It first skips a poisoned item, which then counts as ended. */
+/** Retries the dead ones among these keys, or skips the item if it is poisoned. */
 async function revive(whole: Client, keys: readonly string[]): Promise<void> {
-  const { client, queue } = open(whole);
+  const { queue } = open(whole);
   for (const { id: key } of await all(queue.jobs.dead())) {
-    if (!keys.includes(key)) continue;
-    const skipPoison = async (tx: Stm): Promise<void> => {
-      const item = await queue.skip(tx, key);
-      if (item?.twist !== "poison") throw new NothingDone();
-      note(tx, ENDED, item);
-    };
-    await client.stm(skipPoison).catch((error: unknown) => {
-      if (!(error instanceof NothingDone)) throw error;
-    });
-    await queue.jobs.retry(key);
+    const backlog = keys.includes(key) ? await queue.get(key) : undefined;
+    if (backlog === undefined) continue;
+    if ((backlog?.data as Item | undefined)?.twist === "poison")
+      await queue.skip(key, { id: backlog?.id ?? "" });
+    // `queue.retry` would also restart a key that was left without its job.
+    else await queue.jobs.retry(key);
   }
 }
 

@@ -36,7 +36,7 @@ type Method =
 type Brief =
   | `client.${
       | "stm" | "json" | "stream" | "streams" | "queue" | "queues" | "revokeLease" | "leaseStatus" | "leases"
-      | "election" | "namespace" | "history" | "revisionAt" | "undo" | "undelete" | "revert" | "compact"
+      | "election" | "namespace" | "history" | "revisionAt" | "undo" | "undelete" | "revert" | "compact" | "orderedQueue"
       | "raiseRevision" | "usage" | "clients" | "catalog" | "changeCatalog" | "close" | "put" | "get" | "increment"
       | "touch" | "timeToLive" | "expiringKeys" | "delete" | "range" | "rangePages" | "getRange" | "list" | "count" | "txn"}`
   | `stream.${"create" | "append" | "info" | "tail" | "lag" | "trim" | "fence" | "delete"}`
@@ -157,6 +157,12 @@ export const CALLS = {
       .queue("reading")
       .work(handle, { ...LONG, concurrency: 50 });
     return forever();
+  },
+  "queue.wait": async (client, life) => {
+    const queue = client.namespace("team/").queue("unworked");
+    const { id } = await queue.add(null, { keepMs: 1_000 });
+    life.reached = Infinity;
+    return queue.wait(id);
   },
   "queue.schedule": async (client, life) => {
     const queue = client.namespace("team/").queue("timed");

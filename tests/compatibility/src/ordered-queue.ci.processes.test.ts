@@ -1,0 +1,62 @@
+// Runs examples/src/ordered-queue.ts of 0.12.0, from git's history, on that release's client and beside today's class.
+import { execFileSync } from "node:child_process";
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { closeWithTest, skipFor, until } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
+import { expect } from "chai";
+import { ROOT } from "./build.js";
+import { releasedBuild, whyNoReleasedBuild } from "./from-history.js";
+import { RELEASES } from "./releases.js";
+
+const RELEASE = RELEASES[11];
+const KEYS = ["a", "a/1", "Zoë 客户"];
+
+describe(`the ordered queue that a program has copied from ${RELEASE.version} (C35)`, () => {
+  it("goes on under client.orderedQueue, also with its dead and skipped items, and takes the class's items", async function () {
+    skipFor(this, whyNoReleasedBuild(RELEASE));
+    const source = execFileSync("git", ["show", `${RELEASE.commit}:examples/src/ordered-queue.ts`], {
+      cwd: ROOT,
+    });
+    const { connect } = await (await releasedBuild(RELEASE)).load("@raftkv/client");
+    const nodes = await startCluster({ nodes: 1 });
+    mkdirSync(join(nodes.dir, "src"));
+    writeFileSync(join(nodes.dir, "src", "example.ts"), source);
+    writeFileSync(join(nodes.dir, "package.json"), '{"type":"module"}');
+    execFileSync(process.execPath, [join(ROOT, "scripts", "strip-types.mjs"), nodes.dir]);
+    const { OrderedQueue } = await import(pathToFileURL(join(nodes.dir, "dist", "example.js")).href);
+    const oldClient = closeWithTest(await connect({ endpoints: nodes.endpoints }));
+    const copied = new OrderedQueue(oldClient, "hooks", { attempts: 1 });
+    const hooks = (await nodes.connect()).orderedQueue<number>("hooks");
+    const delivered = new Map(KEYS.map((key) => [key, [] as number[]]));
+    const deliver = (key: string, item: number): void => void delivered.get(key)?.push(item);
+    const isDrained = async (): Promise<boolean> =>
+      (await oldClient.count({ prefix: "queues/hooks/ordered/" })) === 0;
+
+    for (const item of [1, 2, 3, 4])
+      for (const key of KEYS) await oldClient.stm((tx) => copied.add(tx, key, item));
+    const oldWorker = copied.work(
+      (item: number, { id }: { id: string }) =>
+        item === 2 ? Promise.reject(new Error("no")) : deliver(id, item),
+      { onError() {} },
+    );
+    await until("every key is dead", async () => (await hooks.jobs.counts()).dead === KEYS.length);
+    await oldWorker.close();
+    await oldClient.stm((tx) => copied.skip(tx, "a"));
+    expect(await hooks.skip("a/1")).to.include({ data: 2 });
+    await hooks.jobs.retryAll();
+    const worker = hooks.work(({ data, key }) => deliver(key, data));
+    await until("the class has delivered all items", isDrained);
+    await worker.close();
+
+    for (const item of [5, 6]) await hooks.add("a", item);
+    copied.work((item: number, { id }: { id: string }) => deliver(id, item));
+    await until("the example has delivered all items", isDrained);
+    expect([...delivered.values()]).to.deep.equal([
+      [1, 3, 4, 5, 6],
+      [1, 3, 4],
+      [1, 2, 3, 4],
+    ]);
+  });
+});
