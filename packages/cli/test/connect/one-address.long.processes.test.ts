@@ -120,6 +120,8 @@ async function useQueues(tour: Tour): Promise<void> {
   await tour.mustEach("queue add q 1 --id j --delay 1h", "queue status q", "queue jobs q", "queue get q j");
   await tour.mustEach("queue pause q", "queue promote q j", "queue remove q j", "queue resume q");
   expect((await tour.attempt("queue unschedule q none")).err).to.contain("SCHEDULE_NOT_FOUND");
+  await tour.must("queue keys q");
+  expect((await tour.attempt("queue skip q none")).err).to.contain("JOB_NOT_FOUND");
 }
 
 async function administer(tour: Tour): Promise<void> {
