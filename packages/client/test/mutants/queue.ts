@@ -42,8 +42,8 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   ofKeys("worker/held-key")("F19", "a busy key gets no leeway in a full prefix", [".catch(unlessQuota)", ""]),
   ofKeys("worker/job-run")("C35", "a run without an item uses a permit", [" && !this.#job.isEmpty", ""]),
   ofKeys("worker/job-run")("C35", "a later item is not told of its removal", [
-    "this.#latest !== null",
-    "false",
+    "return this.#latest.entryGone();",
+    "return;",
   ]),
   ofKeys("ordered-queue")("C35", "an item is skipped twice", [
     "[unlessChanged(dead, writes)]",
