@@ -55,7 +55,12 @@ const MUTANTS = [
     /outside the queue's prefix/,
   ),
   ofItems("an item's id is its place", "\\n${createRevision}\\n`).update(value)", "`)", /no id of its own/),
-  ofWait("a wait watches only from now on", "fromRevision: unfinishedAt + 1, ", "", WRONG_END),
+  ofWait(
+    "a wait watches only from now on",
+    "fromRevision: unfinishedAt + 1, ",
+    "",
+    /no answer .* after the last fault/,
+  ),
   ofWait(
     "a wait takes the result of an earlier job or step",
     'if (outcome !== "unfinished") return outcome;',

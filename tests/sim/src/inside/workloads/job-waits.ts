@@ -9,8 +9,6 @@ import type { Stage } from "./workload.js";
 const FATES = ["done", "fails once", "has two steps", "dead"] as const;
 /** Crashes must not use up a job's attempts, nor may its result expire. */
 const OPTIONS = { attempts: 1_000, backoffMs: 20, keepMs: 3_600_000 };
-/** This is far longer than the faults last, so a wait that reaches it has missed its job. */
-const WAIT = { timeoutMs: 100_000 };
 
 interface Task {
   readonly serial: number;
@@ -29,7 +27,8 @@ export function waitForJobs(stage: Stage, client: Client): void {
       // The id is taken by a dead job, or by one whose add had an unknown outcome.
       if (outcome?.added !== true) return void (await queue.remove(id).catch(unlessOfClient));
       if (random.chance(0.3)) await pause(random.between(0, 100));
-      const ended = await queue.wait(id, WAIT).then(
+      // A wait that misses its job never ends, which fails the run once the faults are over.
+      const ended = await queue.wait(id).then(
         (job) => `${job?.state} ${String(job?.state === "dead" ? job.error : job?.result)}`,
         (error: unknown) => String(error),
       );
