@@ -30,10 +30,10 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   ofWaits("C34", "an earlier result answers", ["result.modRevision <= unfinishedAt", "false"]),
   ofWaits("C34", "a compacted revision is read for ever", ['error.code === "COMPACTED"', "false"]),
   ofWaits("C34", "a job without keepMs is awaited", [".extras?.keepMs !== undefined", " !== undefined"]),
-  ofKeys("worker/held-key")("C35", "a busy key takes no turns", [" && this.epoch.isUncontested()", ""]),
+  ofKeys("worker/held-key")("C35", "a busy key takes no turns", [" && this.#keptCount + 1 < TURN.items", ""]),
   ofKeys("worker/held-key")("C35", "an item inherits failures", [
-    "this.stored.failed === 0 && this.stored.extras === undefined && ",
-    "",
+    "isFresh && this.#number",
+    "(isFresh || true) && this.#number",
   ]),
   ofKeys("worker/held-key")("C35", "a deleted item commits", [
     ", compare(place).modRevision.equals(item?.modRevision ?? 0)]",

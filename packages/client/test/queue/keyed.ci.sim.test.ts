@@ -35,6 +35,17 @@ describe("an OrderedQueue (C35)", () => {
   );
 
   it(
+    "ends the turn of a key with quick handlers after eight items",
+    onOneNode(async ({ client, jobs }) => {
+      const queue = await filled(client, { a: 10, b: 10 });
+      let keys = "";
+      queue.work(({ key }) => void (keys += key));
+      await reaches(jobs);
+      expect(keys).to.equal("aaaaaaaabbbbbbbbaabb");
+    }),
+  );
+
+  it(
     "gives each item its own attempts, time limit and id",
     onOneNode(async ({ client, jobs }) => {
       const queue = await filled(client, { a: 6 });

@@ -28,8 +28,8 @@ export interface RunContext extends WorkerConfig {
   readonly signal: AbortSignal;
   /** Makes the epoch look at its state again in the next turn of the event loop. */
   readonly wake: () => void;
-  /** Returns whether a job may stay with this worker for another run, because nothing else wants its turn. */
-  readonly isUncontested: () => boolean;
+  /** Returns whether a job may stay with this worker for another run. Only a brief turn may make others wait. */
+  readonly mayKeep: (turn: { readonly isBrief: boolean }) => boolean;
   /** Ends the epoch and lets its lease expire, which returns its jobs to the queue. */
   readonly abandon: (reason: unknown) => void;
 }

@@ -63,6 +63,11 @@ export class HeldJob {
     return { id: this.id };
   }
 
+  /** Decides whether the coming `finish` tries to keep the job. */
+  planToKeep(_handlerMs: number): boolean {
+    return false;
+  }
+
   /** Commits `operations` and resolves with their results, or with null if the entry is gone. */
   async ifUnchanged(...operations: Operation[]) {
     const step = txn()

@@ -12,6 +12,8 @@ import { NO_DATA } from "../layout.js";
 import { HeldJob } from "./held-job.js";
 import type { Ending } from "./held-job.js";
 
+/** While other keys wait, a turn has up to this many items, and ends with a handler that takes this long. */
+const TURN = { items: 8, handlerMs: 10 };
 const GUESSES_MAX = 10_000;
 
 /**
@@ -22,6 +24,8 @@ export class HeldKey extends HeldJob {
   readonly #folder = new Folder(this.epoch.context.name, this.id);
   #item: KeyValue<string> | null = null;
   #number = 0;
+  #isToKeep = false;
+  #keptCount = 0;
   /** The key's tail when it was last read. Adds may have raised it since. */
   #tail: KeyValue | null = null;
   /** The read of the next item, which is sent along with a commit that keeps the job. */
@@ -75,13 +79,16 @@ export class HeldKey extends HeldJob {
     keys.set(tailName, true);
     const advance = put(folder.head, String(number));
 
-    if (item !== null && hasMore && this.#mayKeep) {
+    if (item !== null && this.#isToKeep) {
       const nextItem = this.#read(number + 1).catch(() => null);
       const isRunning = compare(layout.paused).version.equals(0);
       const ending = await this.end([...writes, advance], [...reads, isRunning], keys).catch(unlessQuota);
       this.isKept = ending === "committed";
-      if (this.isKept) this.#nextItem = nextItem;
-      if (this.isKept) return "committed";
+      if (this.isKept) {
+        this.#nextItem = nextItem;
+        this.#keptCount += 1;
+        return "committed";
+      }
     }
 
     const goOn = [advance, ...this.#successor()];
@@ -102,9 +109,12 @@ export class HeldKey extends HeldJob {
     return this.isKept ? "gone" : "conflict";
   }
 
-  /** Keeping the job saves a claim, but the next item must not inherit failures or a trace. */
-  get #mayKeep(): boolean {
-    return this.stored.failed === 0 && this.stored.extras === undefined && this.epoch.isUncontested();
+  /** Keeping the job saves a claim and a successor, but the next item must not inherit failures or a trace. */
+  override planToKeep(handlerMs: number): boolean {
+    const isFresh = this.stored.failed === 0 && this.stored.extras === undefined;
+    const isBrief = handlerMs < TURN.handlerMs && this.#keptCount + 1 < TURN.items;
+    this.#isToKeep = isFresh && this.#number < numberIn(this.#tail) && this.epoch.mayKeep({ isBrief });
+    return this.#isToKeep;
   }
 
   /** Returns the writes of a new job for the key, which joins the back of the line. */

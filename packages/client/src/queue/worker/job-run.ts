@@ -1,5 +1,5 @@
 import { RaftKvError, WORDING } from "@raftkv/protocol";
-import { clearTimeout, setTimeout } from "@raftkv/base/timers";
+import { clearTimeout, performance, setTimeout } from "@raftkv/base/timers";
 import { refuseGenerator } from "../../options/options.js";
 import type { Timer } from "@raftkv/base/timers";
 import { invalid } from "../../base/invalid.js";
@@ -57,6 +57,7 @@ export class JobRun implements Controls {
   #cutShortBy: { readonly reason: unknown; readonly isFailure: boolean } | null = null;
   /** This is set while the run waits for its handler. */
   #stopWaiting: ((reason: unknown) => void) | null = null;
+  #startedMs = 0;
   #timer: Timer | null = null;
   /** The delay that the handler passed to `postpone`, or null if it has not called that. */
   #postponedMs: number | null = null;
@@ -150,6 +151,7 @@ export class JobRun implements Controls {
 
   /** Runs the handler and stores the outcome. It never rejects. */
   async run(): Promise<void> {
+    this.#startedMs = performance.now();
     this.#startTimeLimit();
     this.#publishStart();
     try {
@@ -247,7 +249,8 @@ export class JobRun implements Controls {
     const isPostponed = delayMs !== null;
     if (isPostponed && result !== POSTPONED) this.#epoch.warnOfPostpone();
     const mayConflict = !isPostponed && changes.compares.length > 0;
-    if (!mayConflict) this.#markEnding();
+    const isToKeep = !isPostponed && this.#job.planToKeep(performance.now() - this.#startedMs);
+    if (!mayConflict && !isToKeep) this.#markEnding();
     this.#isCommitting = true;
     try {
       if (!isPostponed && giveWay !== null) {

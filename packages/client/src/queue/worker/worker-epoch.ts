@@ -107,10 +107,10 @@ export class WorkerEpoch {
       renewals: lease[RENEWALS],
       signal,
       wake: () => this.wake(),
-      isUncontested: () =>
+      mayKeep: ({ isBrief }) =>
         config.rate === null &&
         !this.#isDraining &&
-        this.#view?.backlog.countDue(context.clock.latestMs) === 0,
+        (isBrief || this.#view?.backlog.countDue(context.clock.latestMs) === 0),
       abandon,
     };
     this.#name = name;
