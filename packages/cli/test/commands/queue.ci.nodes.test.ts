@@ -90,9 +90,38 @@ describe("raftkv queue", () => {
     await hooks.jobs.purge("all");
     expect(await must(line("keys hooks"))).to.match(/\ntenant-7 +1 +stopped +0 +"good"/);
     await must(line("retry hooks tenant-7"));
+    expect(await must(line("retry hooks --all"))).to.contain("1 job");
+    expect(await refused(line("add hooks 1"))).to.equal("2 USAGE");
     await must(line("remove hooks a"));
     expect(await must(line("keys hooks"))).to.match(/ERROR\ntenant-7 +1 +waiting +0 +"good" +-\n$/);
     expect(await refused(line("keys hoks"))).to.equal("1 QUEUE_NOT_FOUND");
+  });
+
+  it("skips a plain job that has died under a key of an ordered queue, and none of the key's items", async () => {
+    const hooks = (await connectClient()).orderedQueue("mixed");
+    await must("queue add mixed 7 --id t7");
+    const seen: unknown[] = [];
+    const worker = hooks.work(({ data }) => void seen.push(data), { onError() {} });
+    await until("the plain job is dead", async () => (await hooks.jobs.counts()).dead === 1);
+    for (const item of [1, 2]) await hooks.add("t7", item);
+    expect(await must("queue skip mixed t7")).to.equal("1 item skipped: 7\n");
+    await until("both items have run", () => seen.length === 2);
+    await worker.close();
+    expect(seen).to.deep.equal([1, 2]);
+  });
+
+  it("calls no key stopped while its worker keeps up", async () => {
+    const hooks = (await connectClient()).orderedQueue("busy");
+    const worker = hooks.work(() => undefined);
+    const states = new Set<unknown>();
+    for (let item = 0; item < 100; item += 1) {
+      const look = async () => {
+        for (let at = 0; at < 4; at += 1) states.add((await hooks.get("k"))?.state);
+      };
+      await Promise.all([hooks.add("k", item), look()]);
+    }
+    await worker.close();
+    expect([...states]).not.to.include("stopped");
   });
 
   it("lists, shows, promotes and removes the jobs of every state", async () => {

@@ -98,10 +98,14 @@ export class OrderedQueue<Input = unknown, Output = Input> {
   /** Returns a key's backlog, or null if it has no items. Fails like `client.get`. */
   async get(key: string, options: RequestOptions = NO_OPTIONS): Promise<KeyBacklog | null> {
     const request = checkedRequestOptions("get", options);
-    const job = await this.jobs.get(toName("key", key), request);
-    const { item, items } = await this.#front(key, request);
+    const { hasJob, item, items } = await this.#front(toName("key", key), request);
     if (items <= 0) return null;
-    const { error = null, failures = 0, state = "stopped" as const } = job ?? {};
+    // The key may end before its job is read, which does not make it a stopped one.
+    const job = hasJob
+      ? await this.jobs.get(key, request)
+      : { state: "stopped" as const, error: null, failures: 0 };
+    if (job === null) return null;
+    const { error, failures, state } = job;
     const id = item && itemId(this.#context, item);
     return { key, items, state, id, data: parsed(item?.value), failures, error };
   }
@@ -145,6 +149,13 @@ export class OrderedQueue<Input = unknown, Output = Input> {
     const { folder, item, items, number } = await this.#front(key, request);
     const id = item && itemId(context, item);
     if (items <= 0 || (options.id ?? id) !== id) return null;
+    const job = await this.jobs.get(key, request);
+    // What has died may be a plain job that has taken the key's id. Then that is dropped, and no item.
+    if (job?.state === "dead" && job.data !== key) {
+      await this.jobs.remove(key, request);
+      await this.retry(key, request);
+      return { id: key, data: job.data };
+    }
     await refreshWithin(context.clock, request);
     const writes = [del(folder.item(number)), put(folder.head, String(number)), retryOf(context, dead)];
     const isSkipped = (await commitEach(context, [unlessChanged(dead, writes)], request)) > 0;
@@ -179,9 +190,13 @@ export class OrderedQueue<Input = unknown, Output = Input> {
   async #front(key: string, request: RequestOptions) {
     const { client } = this.#context;
     const folder = new Folder(this.jobs.name, key);
-    const { results, revision } = await client.txn().then(get(folder.head), get(folder.tail)).commit(request);
-    const [head = 0, tail = 0] = results.map(found).map(numberIn);
+    const reads = [folder.head, folder.tail, this.#context.layout.job + key].map((name) => get(name));
+    const { results, revision } = await client
+      .txn()
+      .then(...reads)
+      .commit(request);
+    const [head = 0, tail = 0] = results.slice(0, 2).map(found).map(numberIn);
     const item = await client.get(folder.item(head + 1), { ...request, revision });
-    return { folder, item, items: tail - head, number: head + 1 };
+    return { folder, item, items: tail - head, number: head + 1, hasJob: found(results[2]) !== null };
   }
 }

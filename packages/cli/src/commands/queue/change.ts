@@ -53,6 +53,8 @@ export async function add(
   };
   const data = await dataOf(context, argv);
   const { added, id } = await withQueue(context, argv, async (queue, hint, client) => {
+    if (await hasItems(client, queue).catch(() => false))
+      throw usageError("this queue is ordered, so its items are added by a program, with orderedQueue().add");
     // Other namespaces are searched only for a new queue, which has no time stream yet. A user who may not read that
     // stream gets no hint.
     const timeStream = client.stream(new Layout(queue.name).time);
@@ -83,7 +85,10 @@ export async function retry(
       if (await (await keysOrJobs(client, queue)).retry(id)) return 1;
       throw jobNotFound("dead job", id, await hint());
     }
-    const count = await queue.retryAll();
+    let count = await queue.retryAll();
+    const ordered = client.orderedQueue(queue.name);
+    for await (const { key, state } of ordered.keys())
+      if (state === "stopped" && (await ordered.retry(key))) count += 1;
     for await (const job of queue.dead())
       if (job.data === undefined) context.err.write(`warning: the job ${cellOf(job.id)} is damaged\n`);
     if (count === 0) sayHint(context, await whyEmpty(client, queue, await hint()));
