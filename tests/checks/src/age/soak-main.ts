@@ -12,6 +12,7 @@ import { PATIENCE_MS, atExit, log, option, runProgram, skipped, temporaryDirecto
 import { AS_DEPLOYED, RAFTKV, planCluster } from "@raftkv/kit/cluster";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { PutLoad } from "@raftkv/kit/harness/put-load";
+import { NUMERIC_SETTINGS } from "@raftkv/node";
 import { passes } from "../large/replace.js";
 import { backupFlags } from "./ageing.js";
 import { LOADS } from "./loads.js";
@@ -20,7 +21,10 @@ import { sizesOf } from "./measures.js";
 const ROUND_MS = 500;
 const PUTS_PER_ROUND = 40;
 const QUARTERS = 4;
+const BACKUP_BYTES = "the backup: bytes";
 const GROWTH_MAX = 1.1;
+/** A log keeps a segment for reuse once it has needed it, which may first happen late in a run. */
+const SEGMENT_MIB = NUMERIC_SETTINGS.walSegmentBytes.default / 2 ** 20;
 /** Each quarter has the same faults. They spare n1, because a restart would hide a leak. */
 const FAULTS = [
   { victim: "n2", leader: "n1", losesDisk: false },
@@ -61,7 +65,7 @@ class Soak {
       peaks[quarter] = Math.max(peaks[quarter] ?? 0, value);
       this.peaks.set(measure, peaks);
     };
-    note("the backup: bytes", sizesOf(process.pid, backup).bytes);
+    note(BACKUP_BYTES, sizesOf(process.pid, backup).bytes);
     for (const [name, pid] of this.#pids) {
       const sizes = sizesOf(pid, this.#nodes.dataDir(name));
       for (const measure of ["memory", "descriptors", "files", "bytes"] as const)
@@ -125,17 +129,20 @@ async function check({ minutes }: { readonly minutes: number }): Promise<boolean
 }
 
 function isLevel(measure: string, peaks: readonly number[]): boolean {
-  const growth = (peaks[3] ?? NaN) / (peaks[1] ?? NaN);
+  const [second = NaN, last = NaN] = [peaks[1], peaks[3]];
+  const hasLog = measure.endsWith(": bytes") && measure !== BACKUP_BYTES;
+  const isWithin = last <= GROWTH_MAX * second + (hasLog ? SEGMENT_MIB : 0);
   const curve = peaks.map((peak) => peak.toFixed(0).padStart(6)).join("");
-  log(`${measure.padEnd(24)}${curve}, x${growth.toFixed(2)}: ${growth <= GROWTH_MAX ? "level" : "GROWS"}`);
-  return growth <= GROWTH_MAX;
+  log(`${measure.padEnd(24)}${curve}, x${(last / second).toFixed(2)}: ${isWithin ? "level" : "GROWS"}`);
+  return isWithin;
 }
 
 process.exitCode = await runProgram({
   name: "check soak",
   about: `Sends three nodes the loads of "check age" and watched puts, at a steady rate, with compaction and a backup. Sixteen times, a
 follower or the leader is killed or loses its disk. The rate must hold, and no put be lost. The last quarter's peaks of memory (MiB),
-descriptors, files and bytes (MiB) may be a tenth above the second's. They take ten minutes to settle, so a short run fails.`,
+descriptors, files and bytes (MiB) may be a tenth above the second's, and a node's bytes one log segment more.
+They take ten minutes to settle, so a short run fails.`,
   options: { minutes: option.integer("the length of the run", 60, 1, 10_000) },
   run: check,
 });
