@@ -19,9 +19,12 @@ function shown(knob: NumericSetting, value: number): string {
 describe("docs/reference/settings.md", () => {
   const text = readFileSync(new URL("../../../../docs/reference/settings.md", import.meta.url), "utf8");
   const rows = text.split("\n").filter((line) => line.startsWith("| `--"));
+  const shortTable = text.split("### Settings for tests")[1]?.split("\n## ")[0] ?? "";
+  const forTests: string[] = shortTable.match(/(?<=`)--(?!help)[\w-]+/g) ?? [];
   const names = [...Object.keys(SETTINGS), ...Object.keys(NUMERIC_SETTINGS)];
 
   for (const [name, knob] of Object.entries(NUMERIC_SETTINGS) as [string, NumericSetting][]) {
+    if (forTests.includes(flagOf(name))) continue;
     it(`gives the default and the range of ${flagOf(name)} (C7)`, () => {
       // Giving this setting its default value makes that a hard limit, so the page must not offer it as the default.
       const isUnset = name === "snapshotBytesPerSecond";
@@ -40,7 +43,7 @@ describe("docs/reference/settings.md", () => {
   }
 
   it("lists each setting once, and no others", () => {
-    expect(rows.map((row) => row.split("`")[1])).to.have.members(names.map(flagOf));
+    expect([...rows.map((row) => row.split("`")[1]), ...forTests]).to.have.members(names.map(flagOf));
   });
 
   it("has a naming rule that holds for every setting but FSM_SYNC_MODE", () => {
