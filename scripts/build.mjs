@@ -8,6 +8,9 @@ import { removeOutdatedDeclarations, stripAll } from "./strip-types.mjs";
 
 export const TSC = join("node_modules", "typescript", "bin", "tsc");
 export const BUNDLE = join("packages", "cli", "dist", "bundle");
+export const CLIENT_BUNDLE = join("packages", "client", "dist", "bundle");
+/** The client's entry points that are in its bundle. */
+export const CLIENT_ENTRIES = ["index.js", "adapters.js", "internal.js"];
 export const BUNDLER = join("scripts", "bundle.mjs");
 export const PAGE_SOURCES = join("packages", "console", "page");
 export const PAGE = join("packages", "console", "dist", "page.json");

@@ -1,11 +1,19 @@
 // Bundles the compiled command into a few CommonJS files, which packages/cli/bin loads (decision 0007).
-// It also bundles the console's page. The build runs this file in the root of the checkout.
+// It also bundles the client and the console's page. The build runs this file in the root of the checkout.
 import { existsSync, mkdirSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { basename, join, relative, resolve, sep } from "node:path";
+import { basename, dirname, join, relative, resolve, sep } from "node:path";
 import { crc32 } from "node:zlib";
 import { rolldown } from "rolldown";
-import { BUNDLE, PAGE, PAGE_SOURCES, pageFiles, setupFiles } from "./build.mjs";
+import {
+  BUNDLE,
+  CLIENT_BUNDLE,
+  CLIENT_ENTRIES,
+  PAGE,
+  PAGE_SOURCES,
+  pageFiles,
+  setupFiles,
+} from "./build.mjs";
 
 const CLI = resolve("packages/cli/dist");
 const MAIN = join(CLI, "main.js");
@@ -15,6 +23,9 @@ const NODE_MODULES = [
   "cli/dist/commands/node",
   "cli/dist/main",
 ].map((path) => resolve(`packages/${path}.js`));
+const KV_MODULES = ["client/dist/index", "client/dist/internal", "cli/dist/commands/kv", "cli/dist/main"].map(
+  (path) => resolve(`packages/${path}.js`),
+);
 /** These libraries have native code or are optional, so they are loaded from node_modules. */
 const EXTERNAL = ["level", "bufferutil", "utf-8-validate"];
 /** yargs needs these only to lay out a help text, and they load Unicode tables. Each exports one function. */
@@ -53,29 +64,31 @@ const deferLayoutLibraries = {
 };
 
 /**
- * The entry of `raftkv node` imports the node statically. That keeps the node in one scope, where V8 can inline across
- * modules, and in one file, so a running node loads nothing from a bundle that an upgrade has replaced. Only the library
- * for S3 has a file of its own, which a node with such a backup loads as it starts.
+ * Gives a command an entry of its own, which imports `modules` statically, so that they are in one file.
+ * - For `node`, V8 can then inline across modules, and a running node loads nothing from a bundle that an upgrade has
+ *   replaced. Only the library for S3 has a file of its own, which a node with such a backup loads as it starts.
+ * - For `kv`, which scripts call most, it saves opening and checking 45 chunks and their caches.
  */
-const nodeEntry = {
-  name: "node-entry",
+const ownEntry = (command, modules) => ({
+  name: "own-entry",
   resolveId: {
-    filter: { id: /^\0node$|^\.\/commands\// },
+    filter: { id: /^\0entry$|^\.\/commands\// },
     handler(id, importer) {
-      if (id === "\0node") return id;
+      if (id === "\0entry") return id;
       // The other commands are unreachable from this entry.
-      if (importer !== join(CLI, "commands.js")) return null;
-      return id === "./commands/node.js" ? null : false;
+      if (dirname(importer) !== CLI) return null;
+      return id === `./commands/${command}.js` ? null : false;
     },
   },
   load: {
-    filter: { id: /^\0node$/ },
+    filter: { id: /^\0entry$/ },
     handler: () =>
-      NODE_MODULES.filter((path) => existsSync(path))
+      modules
+        .filter((path) => existsSync(path))
         .map((path) => `import ${JSON.stringify(path)};`)
         .join("\n"),
   },
-};
+});
 
 /** Returns a module's path relative to the bundle. A library's path omits the folders of the package manager. */
 function shownPath(id) {
@@ -168,11 +181,54 @@ async function bundlePage() {
   renameSync(`${PAGE}.new`, PAGE);
 }
 
+/** Replaces the folder's files with these, each by a rename, so that a program that starts meanwhile reads none by half. */
+function replaceFiles(folder, files) {
+  mkdirSync(folder, { recursive: true });
+  for (const [name, text] of files) {
+    writeFileSync(join(folder, "new"), text);
+    renameSync(join(folder, "new"), join(folder, name));
+  }
+  for (const name of readdirSync(folder)) if (!files.has(name)) rmSync(join(folder, name));
+}
+
+/** Writes the client as ES modules that share one chunk. A program may bundle them again, so they stay plain. */
+async function bundleClient() {
+  const build = await rolldown({
+    input: CLIENT_ENTRIES.map((name) => join(CLIENT_BUNDLE, "..", name)),
+    platform: "node",
+    external: ["ws", "croner"],
+    treeshake: { moduleSideEffects: (id) => !OUR_MODULE.test(id) && undefined },
+    checks: { bundlerTimings: false },
+  });
+  const { output } = await build.generate({
+    dir: CLIENT_BUNDLE,
+    format: "esm",
+    chunkFileNames: "[name].shared.js",
+    polyfillRequire: false,
+    minifyInternalExports: false,
+    keepNames: true,
+    // Only the annotations for tree shaking stay.
+    comments: { annotation: true, jsdoc: false, legal: false },
+    minify: { compress: false, mangle: false, codegen: { removeWhitespace: false, asciiOnly: true } },
+    sourcemap: true,
+    sourcemapExcludeSources: true,
+    sourcemapPathTransform: (path) => path.replace(/^.*\/node_modules\//, "node_modules/"),
+  });
+  await build.close();
+  const files = output.map(({ code, fileName, source }) => [fileName, code ?? source]);
+  replaceFiles(
+    CLIENT_BUNDLE,
+    new Map([...files, ["LICENSES.txt", licenseNotices(output.filter(({ type }) => type === "chunk"))]]),
+  );
+}
+
+if (existsSync(join(CLIENT_BUNDLE, "../index.js"))) await bundleClient();
 if (pageFiles().length > 0) await bundlePage();
 const chunks = (
   await Promise.all([
     chunksOf("command", MAIN, [MAIN], []),
-    chunksOf("node", "\0node", NODE_MODULES, [nodeEntry]),
+    chunksOf("node", "\0entry", NODE_MODULES, [ownEntry("node", NODE_MODULES)]),
+    chunksOf("kv", "\0entry", KV_MODULES, [ownEntry("kv", KV_MODULES)]),
   ])
 ).flat();
 const files = new Map([["LICENSES.txt", licenseNotices(chunks)]]);
@@ -186,9 +242,4 @@ for (const { code, fileName, map } of chunks.toSorted((one, other) => one.isEntr
   // The header shares the first line, which holds only "use strict", so the map stays valid.
   files.set(fileName, `(function (exports, require, module, __moduleUrl, __dirname) {${code}\n})`);
 }
-mkdirSync(BUNDLE, { recursive: true });
-for (const [name, text] of files) {
-  writeFileSync(join(BUNDLE, "new"), text);
-  renameSync(join(BUNDLE, "new"), join(BUNDLE, name));
-}
-for (const name of readdirSync(BUNDLE)) if (!files.has(name)) rmSync(join(BUNDLE, name));
+replaceFiles(BUNDLE, files);

@@ -4,7 +4,7 @@ import { createRequire } from "node:module";
 import { relative, resolve } from "node:path";
 import { importsOf } from "./package/parts.mjs";
 
-const ENTRY_POINTS = ["client/dist/index.js", "client/dist/adapters.js", "http/dist/index.js"];
+const ENTRY_POINTS = ["client/dist/bundle/index.js", "client/dist/bundle/adapters.js", "http/dist/index.js"];
 const OURS = /^(?:\.|raft-ts|@raftkv\/)/;
 const USE = /^(?!\s*(?:\/\/|\/?\*)).*\bimport\.meta\b/m;
 

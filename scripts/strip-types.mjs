@@ -38,7 +38,8 @@ export async function stripTypes(folder, parts = Object.keys(OUTPUTS)) {
     const [from, to] = [join(folder, part), join(folder, OUTPUTS[part])];
     const sources = new Set(sourcesIn(from));
     const orphans = namesIn(to).filter(
-      (name) => COMPILED.test(name) && !sources.has(name.replace(COMPILED, ".ts")),
+      (name) =>
+        COMPILED.test(name) && !name.startsWith("bundle/") && !sources.has(name.replace(COMPILED, ".ts")),
     );
     // The compiler trusts its record, and would not write a declaration again whose source returns.
     if (orphans.length > 0) rmSync(join(to, ".tsbuildinfo"), { force: true });

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, symlinkSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, symlinkSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { expect } from "chai";
 import { layOut, tarballProblems } from "./pack.mjs";
@@ -58,5 +58,18 @@ describe("the package raftkv, laid out", () => {
       symlinkSync(resolve("node_modules"), join(folder, "node_modules"));
       const printed = await step([process.execPath, manifest.bin.raftkv, "--version"], { cwd: folder });
       expect(printed.trim()).to.equal(manifest.version);
+    }));
+
+  it("loads the client from one bundle, whose maps lead to the separate modules", () =>
+    inTemporaryFolder(async (folder) => {
+      layOut(".", folder);
+      symlinkSync(resolve("node_modules"), join(folder, "node_modules"));
+      for (const name of ["index.js", "adapters.js", "client.js"])
+        rmSync(join(folder, "packages/client/dist", name));
+      const program = `import { connect } from "raftkv"; import "raftkv/adapters"; import "raftkv/http";
+        await connect({ endpoints: "127.0.0.1:1", tiemoutMs: 1 }).catch(({ stack }) => console.log(stack));`;
+      const args = ["--enable-source-maps", "--input-type=module", "--eval", program];
+      const stack = await step([process.execPath, ...args], { cwd: folder });
+      expect(stack).to.match(/^RaftKvError: .*tiemoutMs[^]*packages\/client\/dist\/connect\.js:\d+/);
     }));
 });

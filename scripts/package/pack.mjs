@@ -1,7 +1,7 @@
 // `npm run pack -- DIR` writes the tarball of `raftkv`, and that of the client alone.
 import { cpSync, existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
-import { BUNDLE, PAGE, PAGE_SOURCES } from "../build.mjs";
+import { BUNDLE, CLIENT_BUNDLE, PAGE, PAGE_SOURCES } from "../build.mjs";
 import { withLock } from "../checkout/lock.mjs";
 import { makeReady } from "../checkout/ready.mjs";
 import { manifestOf } from "../install.mjs";
@@ -29,7 +29,7 @@ export function tarballProblems(manifest, files) {
   const wanted = ["README.md", "LICENSE", ...entries, ...Object.values(manifest.bin ?? {})];
   const missing = wanted.map((path) => join(path)).filter((path) => !files.includes(path));
   const unwanted = files.filter((file) =>
-    /\.map$|\.tsbuildinfo$|^(?:packages\/[^/]+\/)?(?:src|test|dist-test|node_modules(?!\/msgpackr))\/|\.test\./.test(
+    /(?<!\/bundle\/.*)\.map$|\.tsbuildinfo$|^(?:packages\/[^/]+\/)?(?:src|test|dist-test|node_modules(?!\/msgpackr))\/|\.test\./.test(
       file,
     ),
   );
@@ -47,8 +47,8 @@ function writeManifest(folder, manifest) {
 
 /** Lays out the package `raftkv` in the folder `to`, from the compiled checkout in `root`. */
 export function layOut(root, to) {
-  const page = existsSync(join(root, PAGE_SOURCES)) ? [PAGE] : [];
-  const others = [BUNDLE, ...page, ...MANUAL, "LICENSE"].map((path) => join(root, path));
+  const built = existsSync(join(root, PAGE_SOURCES)) ? [PAGE, CLIENT_BUNDLE] : [];
+  const others = [BUNDLE, ...built, ...MANUAL, "LICENSE"].map((path) => join(root, path));
   for (const file of [...filesOf(partsIn(root)), ...others])
     cpSync(file, join(to, relative(root, file)), { recursive: true });
   const fields = Object.entries(manifestOf(root)).filter(([field]) => !NOT_PACKED.includes(field));
@@ -61,6 +61,7 @@ export function layOut(root, to) {
 export function layOutClient(root, to) {
   const parts = partsIn(root, CLIENT);
   for (const file of [...filesOf(parts), join(root, "LICENSE")]) cpSync(file, join(to, relative(root, file)));
+  cpSync(join(root, CLIENT_BUNDLE), join(to, CLIENT_BUNDLE), { recursive: true });
   cpSync(join(root, "packages/client/README.md"), join(to, "README.md"));
   const msgpackr = join("node_modules", "msgpackr");
   for (const file of ["LICENSE", "index.d.ts", "index.d.cts", "dist/index-no-eval.cjs"])

@@ -2,7 +2,7 @@
 // paths keep working. Only their imports of each other are rewritten, because an installed `raftkv` lacks pnpm's links.
 import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
-import { BUNDLE } from "../build.mjs";
+import { CLIENT_ENTRIES } from "../build.mjs";
 import { manifestOf } from "../install.mjs";
 
 /** Matches a comment line, which is left unchanged, or the specifier of an import, export, `require` or `resolve`. */
@@ -34,7 +34,10 @@ export function codeFiles({ folder, manifest }) {
   return manifest.files
     .filter((name) => !name.startsWith("!"))
     .flatMap((name) => readdirSync(join(folder, name), { recursive: true, withFileTypes: true }))
-    .filter((entry) => entry.isFile() && CODE_FILE.test(entry.name) && !entry.parentPath.endsWith(BUNDLE))
+    .filter(
+      (entry) =>
+        entry.isFile() && CODE_FILE.test(entry.name) && !entry.parentPath.endsWith(join("dist", "bundle")),
+    )
     .map((entry) => join(entry.parentPath, entry.name));
 }
 
@@ -59,8 +62,14 @@ export function withRelativeImports(text, file, parts) {
     const exported = part.manifest.exports[`.${specifier.slice(name.length)}`];
     if (exported === undefined)
       throw new Error(`${file} imports ${specifier}, which ${name} does not export`);
-    // The compiler looks for a declaration beside the code, so one path serves both.
-    const path = relative(dirname(file), join(part.folder, exported.default ?? exported));
+    // The compiler looks for a declaration beside the code. Code takes the client's bundle, so that there is one copy.
+    const target = exported.default ?? exported;
+    const isBundled =
+      name === "@raftkv/client" && !file.endsWith(".ts") && CLIENT_ENTRIES.includes(relative("dist", target));
+    const path = relative(
+      dirname(file),
+      join(part.folder, isBundled ? target.replace("dist", "dist/bundle") : target),
+    );
     return `${quote}${path.startsWith("../") ? "" : "./"}${path}${quote}`;
   });
 }

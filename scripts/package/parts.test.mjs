@@ -105,9 +105,10 @@ describe("the root's package.json", () => {
       types: file(name, path, "types"),
       default: file(name, path, "default"),
     });
+    const bundled = (paths) => ({ ...paths, default: paths.default.replace("dist", "dist/bundle") });
     expect(root.exports).to.deep.equal({
-      ".": entry("@raftkv/client", "."),
-      "./adapters": entry("@raftkv/client", "./adapters"),
+      ".": bundled(entry("@raftkv/client", ".")),
+      "./adapters": bundled(entry("@raftkv/client", "./adapters")),
       "./embed": entry("@raftkv/cli", "./embed"),
       "./http": entry("@raftkv/http", "."),
       "./node": entry("@raftkv/server", "."),

@@ -19,6 +19,14 @@ function moduleUrl(/** @type {string} */ path) {
   return pathToFileURL(path.startsWith("../") ? realpathSync.native(file) : file).href;
 }
 
+/** Most commands never call these built-in modules, which take a millisecond or more each to load. */
+const RARELY_USED = /^(?:node:)?(?:assert|child_process|crypto|dgram|https|tls)$/;
+
+function atFirstUse(/** @type {string} */ id) {
+  const load = () => requireInstalled(id);
+  return new Proxy({}, { get: (_, name) => load()[name], ownKeys: () => Reflect.ownKeys(load()) });
+}
+
 /** Returns the exports of a chunk, and runs the chunk the first time. */
 function loadChunk(/** @type {string} */ name, /** @type {CodeCache} */ cache) {
   const file = paths.join(BUNDLE, name);
@@ -27,7 +35,11 @@ function loadChunk(/** @type {string} */ name, /** @type {CodeCache} */ cache) {
   // Each chunk is one function expression.
   const run = cache.compile(readFileSync(file), file).runInThisContext();
   const requireAny = (/** @type {string} */ id) =>
-    id.startsWith("./") ? loadChunk(id, cache) : requireInstalled(id);
+    id.startsWith("./")
+      ? loadChunk(id, cache)
+      : RARELY_USED.test(id) && name !== "node.cjs"
+        ? atFirstUse(id)
+        : requireInstalled(id);
   chunks.set(file, (chunk = { exports: {} }));
   run(chunk.exports, requireAny, chunk, moduleUrl, BUNDLE);
   return chunk.exports;
@@ -60,6 +72,6 @@ exports.runBundle = function runBundle(/** @type {string} */ command) {
   } else {
     // A command that failed has run little of its code, and its name may be a typo.
     process.once("exit", (code) => code <= 1 && cache.save());
-    loadChunk("command.cjs", cache);
+    loadChunk(command === "kv" ? "kv.cjs" : "command.cjs", cache);
   }
 };
