@@ -6,11 +6,15 @@ import type { ExportEntry } from "./export-reader.js";
 import { JobImport } from "./job-import.js";
 import type { KeyBatches, KeyChange } from "./key-batches.js";
 import { changeOf, ifAbsent } from "./key-changes.js";
+import { quoted } from "./naming.js";
 import { StreamImport } from "./stream-import.js";
 import type { StreamLine } from "./stream-lines.js";
 
 /** The key and value that map an HTTP stream's path to the id of its records (docs/reference/http-streams.md). */
 const HTTP_PATH = { key: "http-streams/paths/", value: /^\{"id":"([0-9a-f]{32})",/ };
+
+/** The folder of a key in an ordered queue, in any namespace (docs/reference/queues.md). */
+const ITEMS_FOLDER = /^.*queues\/[^/]+\/ordered\/[^/]+\/(?=(?:\d+|head|tail)$)/s;
 
 export type RecordImport = Pick<StreamImport, "add" | "flush" | "end">;
 
@@ -26,12 +30,16 @@ export class KeyImport {
   readonly #client: Client;
   readonly #batches: KeyBatches;
   readonly #jobs: JobImport;
+  readonly #warn: (text: string) => void;
+  /** The latest folder of items in the export, and whether the cluster has items there. */
+  #folder = { name: "", isLive: false };
   /** The paths of streams over HTTP, which are written last. */
   readonly #httpPaths: KeyChange[] = [];
 
   constructor(client: Client, batches: KeyBatches, warn: (text: string) => void, sparesKeys = false) {
     this.#sparesKeys = sparesKeys;
     this.#client = client;
+    this.#warn = warn;
     this.#batches = batches;
     this.#jobs = new JobImport(batches, warn);
   }
@@ -44,7 +52,8 @@ export class KeyImport {
   /** Imports one key, which is a part of a job, an ordinary key, or the path of an HTTP stream. */
   async add(entry: ExportEntry): Promise<void> {
     const { key, value } = entry;
-    if (key.includes(QUEUES_PREFIX) && (await this.#jobs.add(entry))) return;
+    if (key.includes(QUEUES_PREFIX) && ((await this.#jobs.add(entry)) || (await this.#leavesItemOut(key))))
+      return;
     const id = key.includes(HTTP_PATH.key) ? HTTP_PATH.value.exec(value.toString())?.[1] : undefined;
     const onSkipped = (): void => void (this.sparedKeys += 1);
     if (id === undefined)
@@ -88,6 +97,24 @@ export class KeyImport {
   /** Resolves when the keys are durable, except those that wait for a later part of the export. */
   flush(): Promise<void> {
     return this.#batches.flush();
+  }
+
+  /** The imported items of a key would take the numbers of those that it has, so they are left out, as its job is. */
+  async #leavesItemOut(key: Buffer): Promise<boolean> {
+    const [name] = ITEMS_FOLDER.exec(key.toString("latin1")) ?? [];
+    if (name === undefined) return false;
+    if (name !== this.#folder.name) {
+      this.#folder = {
+        name,
+        isLive: (await this.#client.get(Buffer.from(`${name}tail`, "latin1"))) !== null,
+      };
+      if (this.#folder.isLive)
+        this.#warn(
+          `left out the items in ${quoted(Buffer.from(name, "latin1"))}, because that key has items already`,
+        );
+    }
+    if (this.#folder.isLive) this.#jobs.leftOutKeys += 1;
+    return this.#folder.isLive;
   }
 
   /** Must be called when the whole export has been read, and its streams are durable. */

@@ -110,6 +110,22 @@ describe("raftkv queue", () => {
     expect(seen).to.deep.equal([1, 2]);
   });
 
+  it("imports no items over those that a key has, and commits an add that was not awaited", async () => {
+    const client = await connectClient();
+    const hooks = client.orderedQueue("live");
+    for (const key of ["k", "other"]) await hooks.add(key, "old");
+    const input = Buffer.from(await must("export queues/live/ --prefix"));
+    for (const key of ["k", "other"]) await hooks.remove(key);
+    await client.stm((tx) => {
+      for (const item of ["new 1", "new 2"]) void hooks.add(tx, "k", item);
+    });
+    expect((await run(["import"], { input })).err).to.contain(
+      'left out the items in "queues/live/ordered/k/"',
+    );
+    expect(await hooks.get("k")).to.include({ items: 2, data: "new 1" });
+    expect(await hooks.get("other")).to.include({ items: 1, data: "old", state: "waiting" });
+  });
+
   it("calls no key stopped while its worker keeps up", async () => {
     const hooks = (await connectClient()).orderedQueue("busy");
     const worker = hooks.work(() => undefined);

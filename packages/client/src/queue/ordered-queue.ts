@@ -7,7 +7,7 @@ import { REQUEST_NAMES } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
 import type { StreamContext } from "../reading/stream-context.js";
 import { requestOptionsOf } from "../recipes/recipe-client.js";
-import type { Stm } from "../recipes/stm-attempt.js";
+import type { Attempt, Stm } from "../recipes/stm-attempt.js";
 import { commitEach, removeJob, retryOf, unlessChanged } from "./changes.js";
 import { refreshWithin } from "./clock.js";
 import { found, queueContext } from "./context.js";
@@ -77,12 +77,16 @@ export class OrderedQueue<Input = unknown, Output = Input> {
 
   /** Adds an item behind the others of its key. @throws {RaftKvError} INVALID_VALUE, and the errors of `stm`. */
   add(key: string, data: Input, options?: RequestOptions): Promise<void>;
-  /** Adds the item when the transaction of `stm` or a handler commits. The call reads, so it must be awaited. */
+  /** Adds the item when the transaction of `stm` or a handler commits. */
   add(tx: Stm, key: string, data: Input): Promise<void>;
   async add(first: string | Stm, second: unknown, third?: unknown, surplus?: unknown): Promise<void> {
     if (surplus !== undefined) throw invalid("add() takes (key, data, options) or (tx, key, data)");
-    if (typeof first === "object" && typeof first?.enqueue === "function")
-      return this.#adding(second as string, third)(first);
+    if (typeof first === "object" && typeof first?.enqueue === "function") {
+      const { unfinished } = first as Partial<Attempt>;
+      const added = this.#adding(second as string, third)(first);
+      unfinished?.add(added);
+      return added.finally(() => unfinished?.delete(added));
+    }
     const adding = this.#adding(first as string, second);
     const request = checkedRequestOptions("add", third ?? NO_OPTIONS);
     // A job that is made without the cluster's time would go to the front of the line.
