@@ -230,9 +230,9 @@ function* distanceFindings(leader: NodeStatus, statuses: readonly NodeStatus[]):
   const nearestMs = tripOf(nearest);
   if (leaderMs < Math.max(nearestMs * MUCH_FASTER.factor, nearestMs + MUCH_FASTER.ms)) return;
   yield {
-    ...headline(name, "warn", "far", "leads from far away"),
+    ...headline(name, "warn", "slow", "leads, but is busy or far away"),
     reason: `it needs ${Math.round(leaderMs)} ms to reach a majority, and ${nearest.name} would need ${Math.ceil(nearestMs)} ms`,
-    advice: `Run \`raftkv leader transfer --to ${nearest.name}\`. To make that last, give ${name} a lower \`--leader-priority\` than the near members.`,
+    advice: `See whether ${name} is short of processor time. If this lasts, run \`raftkv leader transfer --to ${nearest.name}\`, and give a distant member a lower \`--leader-priority\` than the near ones.`,
   };
 }
 

@@ -204,7 +204,7 @@ describe("--leader-priority (R36)", () => {
       await transfer(cluster, "n3");
       await pause(15_000);
       expect(await findings()).to.match(
-        /^n3 leads from far away: it needs 8\d ms .* --to n[12].*--leader-priority/,
+        /^n3 leads, but is busy or far away: it needs 8\d ms .* --to n[12].*--leader-priority/,
       );
       await transfer(cluster, "n1");
       await cluster.settled();

@@ -29,6 +29,12 @@ describe("findingsOf", () => {
     );
   });
 
+  it("names load beside distance if the leader is slow to reach a majority", () => {
+    const near = { ...HEALTHY, name: "n2", role: "follower", voting: true, majorityTripMs: 1 } as const;
+    const lines = findingsOf([{ ...HEALTHY, majorityTripMs: 40 }, near], { nowMs: 0 }).map(findingLine);
+    expect(lines.join()).to.match(/is busy or far away: it needs 40 ms.*processor.*transfer --to n2/);
+  });
+
   for (const [changes, line] of [
     [{ diskLow: "bytes" }, /^n2 is short of disk space: .*64\.0 MiB.*raftkv admin compact/],
     [
