@@ -68,8 +68,8 @@ export function maintenanceRoutes(member: LocalMember): Route[] {
 async function status(member: LocalMember): Promise<Init<StatusResponse>> {
   const { node } = member;
   // A restart sets the store back to its checkpoint, but the revision of an etcd member never goes back.
-  await member.condition.whenReplayed();
-  if (member.condition.calls === "later") refuse(member.unavailable);
+  const refusal = await member.condition.whenReplayed();
+  if (refusal !== null) refuse(member.statusOf(refusal));
   // The read fails if a snapshot replaces the store meanwhile. The status is then returned without the size.
   const sizes = await node
     .data()

@@ -55,6 +55,27 @@ describe("etcd's Status at a member that has just restarted (S3)", () => {
       mend();
       expect((await status).header?.revision).to.equal(revision);
     }));
+
+  it("fails, as a serializable save does, if the replay does not come in time", () =>
+    simulate({}, async (cluster, { name }) => {
+      const { Maintenance } = etcdOf(cluster);
+      const [follower = ""] = cluster.others(name);
+      await (await cluster.connect()).put("k", "v");
+      await cluster.settled();
+      cluster.kill(follower);
+      await cluster.stop(name);
+      await cluster.start(name);
+      cluster.cut((await cluster.leader()).name, follower, "bulk");
+      cluster.launch(follower);
+      await until("it follows", async () => (await cluster.status(follower)).leader !== null);
+      const [status, save] = await Promise.all([
+        failureOf(simulatedClient(cluster, follower).call(Maintenance.Status, {})),
+        cluster.page(follower, "/v1/snapshot?consistency=serializable"),
+      ]);
+      expect(status).to.match(/^14: .*has not caught up/);
+      expect(save.status).to.equal(503);
+      expect(save.text).to.include("has not caught up");
+    }));
 });
 
 describe("a node that restarts (C30)", () => {

@@ -263,7 +263,8 @@ async function snapshot(
   }
   const linearizable = url.searchParams.get("consistency") !== "serializable";
   const { condition } = options;
-  if (!linearizable) await condition.whenReplayed();
+  const notReplayed = linearizable ? null : await condition.whenReplayed();
+  if (notReplayed !== null) return sendJson(response, 503, { error: notReplayed.message });
   const reason = linearizable || !servesData(condition.calls) ? await unreadyReason(options) : null;
   const noData = `this node holds no data: ${WORDING.witness}, or does not serve yet`;
   if (reason !== null || (options.serving()?.data ?? null) === null)

@@ -4,6 +4,8 @@ import { clearTimeout, delay, performance, setTimeout } from "@raftkv/base/timer
 import { CONDITIONS } from "../base/conditions.js";
 import type { Calls, Condition, ConditionName } from "../base/conditions.js";
 import { lagText } from "../base/lag.js";
+import { NOT_REPLAYED, unavailable } from "../base/refusals.js";
+import type { RequestRefusal } from "../base/refusals.js";
 import type { Group } from "../group/group.js";
 import { WITHOUT_MAJORITY } from "../group/members/automatic-changes.js";
 import { whyReceiving } from "../group/serving.js";
@@ -71,7 +73,9 @@ export class NodeCondition {
     const { options, serving } = this.#facts;
     const index = serving()?.group.appliedIndex ?? 0;
     const waitMs = Math.min(ELECTIONS_MAX * options.electionTimeoutMs, options.requestTimeoutMs);
-    if (index !== this.#progress.index) this.#progress = { index, giveUpAtMs: nowMs + waitMs };
+    // The index also stands still while the fetching of a backlog holds the replay back (R42).
+    if (index !== this.#progress.index || serving()?.group.isApplying === true)
+      this.#progress = { index, giveUpAtMs: nowMs + waitMs };
     else this.#hasGivenUp = nowMs >= this.#progress.giveUpAtMs;
   }
 
@@ -119,15 +123,16 @@ export class NodeCondition {
     return reason === null ? condition : { name: "unreached", reason };
   }
 
-  /** Waits until a restarted node has applied its own log again, but no longer than a request's timeout (S3). */
-  async whenReplayed(): Promise<void> {
+  /** Waits until a restarted node has applied its own log again. Returns a refusal if that takes too long (S3). */
+  async whenReplayed(): Promise<RequestRefusal | null> {
     const { options, serving } = this.#facts;
-    const beganMs = performance.now();
-    const hasTime = (share: number): boolean =>
-      performance.now() < beganMs + share * options.requestTimeoutMs;
-    // A replay that begins after "starting" gets only half the timeout, because the node then answers in any case.
-    while (this.calls === "later" ? hasTime(1) : serving()?.group.isReplaying === true && hasTime(0.5))
+    const endMs = performance.now() + options.requestTimeoutMs;
+    // A node that has given up waiting for a leader replays its log after "starting".
+    while (this.calls === "later" || (this.calls === "all" && serving()?.group.isReplaying === true)) {
+      if (performance.now() >= endMs) return this.calls === "later" ? unavailable(this.whyNot) : NOT_REPLAYED;
       await delay(POLL_MS);
+    }
+    return null;
   }
 
   /** Returns the condition that keeps the node from serving its data, or null. */

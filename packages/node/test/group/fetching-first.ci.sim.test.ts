@@ -50,16 +50,18 @@ interface Scene {
   readonly shareOf: (index: number) => number;
 }
 
-/** Lets a follower miss many puts, and starts it again. `prepare` runs before that start. */
+/** Lets a follower miss many puts, and starts it again. `before` runs before it dies, `prepare` before that start. */
 function returning(
   {
     bytesPerMs,
     prepare,
     missed = MISSED,
+    before,
     ...options
   }: Parameters<typeof simulate>[0] & {
     readonly bytesPerMs: number;
     readonly missed?: number;
+    readonly before?: (client: Client) => Promise<unknown>;
     readonly prepare?: (cluster: SimulatedCluster, away: string) => void;
   },
   play: (scene: Scene) => Promise<void>,
@@ -69,6 +71,8 @@ function returning(
     async (cluster, { name: leader, lastIndex: from }) => {
       const [away = "", other = ""] = cluster.others(leader);
       const client = await cluster.connect();
+      await before?.(client);
+      await cluster.settled();
       cluster.kill(away);
       for (let at = 0; at < missed; at += 1) await client.put(`missed/${at}`, VALUE);
       await cluster.settled();
@@ -105,6 +109,29 @@ describe("a member that is behind fetches the log first (R42)", () => {
     returning({ bytesPerMs: LINK.fast, parts: limitsWith(COSTS.byNumber) }, async ({ reaches, shareOf }) => {
       expect(shareOf((await reaches("lastIndex", 0.9)).appliedIndex)).to.be.below(0.04);
     }));
+
+  it("and never shows its checkpoint while the replay of its own log is held back (S3)", () => {
+    const { raftLimits, catchUpLimits } = limitsWith(COSTS.byNumber);
+    return returning(
+      {
+        bytesPerMs: LINK.middling,
+        parts: { raftLimits, catchUpLimits: { ...catchUpLimits, entryMs: 50, msMax: 5_000 } },
+        // The first batch may be applied before the first append arrives.
+        before: async (client) => {
+          for (let at = 0; at < 100; at += 1) await client.put("own", VALUE);
+          await client.put("flag", "on");
+        },
+      },
+      async ({ away, cluster, reaches }) => {
+        await reaches("lastIndex", 0.9);
+        expect((await cluster.status(away)).revision, "the replay is held back").to.be.below(100);
+        const { text } = await cluster.page(away, "/ready");
+        expect(JSON.parse(text).condition, text).to.equal("starting");
+        const answer = await cluster.request(away, "POST /v3/maintenance/status", {}, "{}");
+        expect(Number(JSON.parse(answer.text).header.revision)).to.be.above(101);
+      },
+    );
+  });
 
   it("but applies in the pauses of a slow link", () =>
     returning({ bytesPerMs: LINK.slow }, async ({ reaches, shareOf }) => {

@@ -82,6 +82,22 @@ export const AVAILABILITY_MUTANTS: readonly Mutant[] = [
   },
   {
     rule: "R42",
+    says: "a member whose replay is held back ends its start at its checkpoint",
+    file: "node/src/service/node-condition.ts",
+    original: " || serving()?.group.isApplying === true",
+    replacement: "",
+    tests: FETCHING_FIRST,
+  },
+  {
+    rule: "S3",
+    says: "a call that has waited in vain for the replay is answered from the checkpoint",
+    file: "node/src/service/node-condition.ts",
+    original: "unavailable(this.whyNot) : NOT_REPLAYED",
+    replacement: "unavailable(this.whyNot) : null",
+    tests: ["packages/etcd/test/services/starting.sim.test.ts"],
+  },
+  {
+    rule: "R42",
     says: "small entries do not hold the store back",
     file: "node/src/group/replica/applier.ts",
     original: "entries * limits.entryMs + ",
