@@ -2,6 +2,7 @@ import { compare } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { queueOfTimeStream } from "@raftkv/client/internal";
 import { QUEUES_PREFIX } from "@raftkv/client/queue-layout";
+import { counted } from "@raftkv/base/command";
 import type { ExportEntry } from "./export-reader.js";
 import { JobImport } from "./job-import.js";
 import type { KeyBatches, KeyChange } from "./key-batches.js";
@@ -31,6 +32,7 @@ export class KeyImport {
   readonly #batches: KeyBatches;
   readonly #jobs: JobImport;
   readonly #warn: (text: string) => void;
+  readonly #liveFolders: string[] = [];
   /** The latest folder of items in the export, and whether the cluster has items there. */
   #folder = { name: "", isLive: false };
   /** The paths of streams over HTTP, which are written last. */
@@ -108,10 +110,7 @@ export class KeyImport {
         name,
         isLive: (await this.#client.get(Buffer.from(`${name}tail`, "latin1"))) !== null,
       };
-      if (this.#folder.isLive)
-        this.#warn(
-          `left out the items in ${quoted(Buffer.from(name, "latin1"))}, because that key has items already`,
-        );
+      if (this.#folder.isLive) this.#liveFolders.push(name);
     }
     if (this.#folder.isLive) this.#jobs.leftOutKeys += 1;
     return this.#folder.isLive;
@@ -121,5 +120,10 @@ export class KeyImport {
   async end(): Promise<void> {
     for (const path of this.#httpPaths) await this.#batches.add(path);
     await this.#jobs.end();
+    const [example] = this.#liveFolders;
+    if (example !== undefined)
+      this.#warn(
+        `left out the items of ${counted(this.#liveFolders.length, "key")} with items already, such as ${quoted(Buffer.from(example, "latin1"))}`,
+      );
   }
 }

@@ -110,18 +110,21 @@ describe("raftkv queue", () => {
     expect(seen).to.deep.equal([1, 2]);
   });
 
-  it("imports no items over those that a key has, and commits an add that was not awaited", async () => {
+  it("imports no items over those that a key has, and refuses an add that was not awaited", async () => {
     const client = await connectClient();
     const hooks = client.orderedQueue("live");
     for (const key of ["k", "other"]) await hooks.add(key, "old");
     const input = Buffer.from(await must("export queues/live/ --prefix"));
     for (const key of ["k", "other"]) await hooks.remove(key);
-    await client.stm((tx) => {
-      for (const item of ["new 1", "new 2"]) void hooks.add(tx, "k", item);
-    });
-    expect((await run(["import"], { input })).err).to.contain(
-      'left out the items in "queues/live/ordered/k/"',
-    );
+    const unawaited = (key: string) =>
+      client.stm((tx) => {
+        tx.put("beside", "");
+        void hooks.add(tx, key, "lost").catch(() => undefined);
+      });
+    for (const key of ["k", ""]) expect(await codeOf(unawaited(key))).to.equal("INVALID_ARGUMENT");
+    expect(await client.get("beside")).to.equal(null);
+    for (const item of ["new 1", "new 2"]) await hooks.add("k", item);
+    expect((await run(["import"], { input })).err).to.match(/left out the items of 1 key .*live\/ordered\/k/);
     expect(await hooks.get("k")).to.include({ items: 2, data: "new 1" });
     expect(await hooks.get("other")).to.include({ items: 1, data: "old", state: "waiting" });
   });

@@ -50,6 +50,7 @@ interface SkipOptions extends RequestOptions {
   readonly id?: string | undefined;
 }
 
+const ADD_FORMS = "add() takes (key, data, options) or (tx, key, data)";
 const OPTIONS = new OptionNames<OrderedQueueOptions>({ schema: true, attempts: true, backoffMs: true });
 const SKIP_OPTIONS = new OptionNames<SkipOptions>({ id: true, ...REQUEST_NAMES });
 
@@ -77,18 +78,23 @@ export class OrderedQueue<Input = unknown, Output = Input> {
 
   /** Adds an item behind the others of its key. @throws {RaftKvError} INVALID_VALUE, and the errors of `stm`. */
   add(key: string, data: Input, options?: RequestOptions): Promise<void>;
-  /** Adds the item when the transaction of `stm` or a handler commits. */
+  /** Adds the item when the transaction of `stm` or a handler commits. That fails unless the call is awaited. */
   add(tx: Stm, key: string, data: Input): Promise<void>;
-  async add(first: string | Stm, second: unknown, third?: unknown, surplus?: unknown): Promise<void> {
-    if (surplus !== undefined) throw invalid("add() takes (key, data, options) or (tx, key, data)");
-    if (typeof first === "object" && typeof first?.enqueue === "function") {
-      const { unfinished } = first as Partial<Attempt>;
-      const added = this.#adding(second as string, third)(first);
-      unfinished?.add(added);
-      return added.finally(() => unfinished?.delete(added));
-    }
-    const adding = this.#adding(first as string, second);
-    const request = checkedRequestOptions("add", third ?? NO_OPTIONS);
+  add(first: string | Stm, second: unknown, third?: unknown, surplus?: unknown): Promise<void> {
+    if (typeof first !== "object" || typeof first?.enqueue !== "function")
+      return this.#addAlone(first as string, second, third, surplus);
+    // These errors are thrown at once, so that they end the transaction even if the call is not awaited.
+    if (surplus !== undefined) throw invalid(ADD_FORMS);
+    const adding = this.#adding(second as string, third);
+    const attempt = first as Attempt;
+    attempt.unfinishedCalls += 1;
+    return adding(first).finally(() => (attempt.unfinishedCalls -= 1));
+  }
+
+  async #addAlone(key: string, data: unknown, options: unknown, surplus: unknown): Promise<void> {
+    if (surplus !== undefined) throw invalid(ADD_FORMS);
+    const adding = this.#adding(key, data);
+    const request = checkedRequestOptions("add", options ?? NO_OPTIONS);
     // A job that is made without the cluster's time would go to the front of the line.
     if (this.#context.clock.earliestMs === 0) await refreshWithin(this.#context.clock, request);
     return this.#context.client.stm(adding, request);
@@ -152,7 +158,7 @@ export class OrderedQueue<Input = unknown, Output = Input> {
     if (dead === null) return null;
     const { folder, item, items, number } = await this.#front(key, request);
     const id = item && itemId(context, item);
-    if (items <= 0 || (options.id ?? id) !== id) return null;
+    if ((options.id ?? id) !== id) return null;
     const job = await this.jobs.get(key, request);
     // What has died may be a plain job that has taken the key's id. Then that is dropped, and no item.
     if (job?.state === "dead" && job.data !== key) {
@@ -160,6 +166,7 @@ export class OrderedQueue<Input = unknown, Output = Input> {
       await this.retry(key, request);
       return { id: key, data: job.data };
     }
+    if (items <= 0) return null;
     await refreshWithin(context.clock, request);
     const writes = [del(folder.item(number)), put(folder.head, String(number)), retryOf(context, dead)];
     const isSkipped = (await commitEach(context, [unlessChanged(dead, writes)], request)) > 0;

@@ -74,8 +74,8 @@ const SNAPSHOT_ADVANCES_MAX = 3;
 export class Attempt implements Stm {
   /** The prefix of the client's namespace, as Latin-1. */
   readonly namespace: string;
-  /** These calls read before they write, so they must end before the commit, even if the body has not awaited them. */
-  readonly unfinished = new Set<Promise<unknown>>();
+  /** The number of calls that have read and have yet to write, as an ordered queue's `add` does. */
+  unfinishedCalls = 0;
   readonly #client: RecipeClient;
   readonly #options: () => RequestOptions;
   readonly #onQuota: QuotaListener | undefined;
@@ -118,7 +118,8 @@ export class Attempt implements Stm {
     try {
       result = await body(this);
       refuseGenerator("what the function returns", result);
-      if (this.unfinished.size > 0) await Promise.all(this.unfinished);
+      if (this.unfinishedCalls > 0)
+        throw invalid("the transaction has ended before an add(): await that call");
       if (this.#readFailure !== null) throw this.#readFailure;
     } catch (error) {
       // A read failed because the snapshot was compacted and could not advance. Run the body again at a newer revision.

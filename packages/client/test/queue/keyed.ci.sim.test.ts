@@ -175,7 +175,7 @@ describe("an OrderedQueue (C35)", () => {
       expect(await codeOf(() => client.orderedQueue("x", { keepMs: 5 } as never))).to.equal(
         "INVALID_ARGUMENT",
       );
-      await client.stm((tx) => queue.add(tx, "a", 2).catch(() => {}));
+      expect(await client.stm((tx) => codeOf(async () => queue.add(tx, "a", 2)))).to.equal("INVALID_VALUE");
       expect(await client.count({ prefix: "" })).to.equal(0);
       const elsewhere = client.namespace("other/");
       expect(await codeOf(() => elsewhere.stm((tx) => queue.add(tx, "a", 1)))).to.equal("INVALID_ARGUMENT");

@@ -87,7 +87,7 @@ export async function retry(
     }
     let count = await queue.retryAll();
     const ordered = client.orderedQueue(queue.name);
-    for await (const { key, state } of ordered.keys())
+    for await (const { key, state } of (await hasItems(client, queue)) ? ordered.keys() : [])
       if (state === "stopped" && (await ordered.retry(key))) count += 1;
     for await (const job of queue.dead())
       if (job.data === undefined) context.err.write(`warning: the job ${cellOf(job.id)} is damaged\n`);
