@@ -54,7 +54,7 @@ export const HARMLESS = {
   "node/src/settings/config-file.ts": ["createRequire"],
   "node/src/log-lines/line-format.ts": ["createRequire"],
   // A simulation never takes these branches: Bun, Jest, and an unusual file system.
-  "client/src/transport/web-socket.ts": ["createRequire", "ws"],
+  "client/src/transport/web-socket.ts": ["node:module", "ws"],
   "store/src/disk/file-system-space.ts": ["execFile"],
   // The simulated process has no metrics of its own, so this registry is the same for every node and seed.
   "node/src/metrics/metrics.ts": ["processRegistry"],

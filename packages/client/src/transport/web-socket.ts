@@ -1,5 +1,5 @@
-// The import is renamed, because a bundle may declare `createRequire` in its banner, as docs/platforms.md advises.
-import { createRequire as loaderFor } from "node:module";
+// The whole module is imported, because a bundle may declare `createRequire` in its banner, as docs/platforms.md advises.
+import nodeModule from "node:module";
 import { connect } from "node:net";
 import type { LookupFunction } from "node:net";
 import { connect as connectSecurely } from "node:tls";
@@ -26,7 +26,7 @@ function fromPackage(): typeof ws.WebSocket {
     Error.stackTraceLimit = 1;
     const path = new Error("here").stack as string;
     // `call` hides the loader from webpack, which would warn of the computed path.
-    const load = loaderFor.call(undefined, path);
+    const load = nodeModule.createRequire.call(undefined, path);
     return load(load.resolve("ws/package.json").replace(/package\.json$/, "index.js")) as typeof ws.WebSocket;
   } catch {
     // In a bundle the path does not exist. The first connection will report that it cannot access the socket.
