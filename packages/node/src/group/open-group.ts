@@ -56,12 +56,11 @@ export async function openGroup(host: GroupHost): Promise<OpenedGroup> {
     const restart = await (replica === null ? recoverWitness(host) : recoverReplica(host, replica));
     const coreOptions = { ...raftOptions(options, record, log.epoch), ...host.raftLimits };
     const raft = new Raft<LogProposal>(coreOptions, restart);
-    for (
-      let ticksLeft = skippedTicks(options, coreOptions, raft.configuration);
-      ticksLeft > 0;
-      ticksLeft -= 1
-    )
-      raft.step({ kind: "tick" });
+    const skipped = skippedTicks(options, coreOptions, raft.configuration);
+    for (let ticks = 0; ticks < skipped; ticks += 1) raft.step({ kind: "tick" });
+    // Founders start together, so they keep the random part of the timeout, as does a server with a long timeout.
+    if (restart.hardState.currentTerm > 0 && skipped === coreOptions.electionTimeoutTicks - 1)
+      raft.step({ kind: "restarted" });
     const group = new Group(host, {
       raft,
       pace: paceOf(options, coreOptions),

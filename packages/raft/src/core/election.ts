@@ -1,6 +1,7 @@
 // Elections: a pre-vote round, then the real vote. A *promise* is a follower's undertaking not to elect another leader
 // while its leader's lease may be running (lease.ts).
 import { maybeCommit } from "./commit.js";
+import { campaignInsteadOf } from "./fast-failover.js";
 import { invariant } from "./invariant.js";
 import { isPromised, leaseSettings } from "./lease.js";
 import type { PreVoteRequest, PreVoteResponse, VoteRequest, VoteResponse } from "./messages.js";
@@ -88,7 +89,7 @@ export function countOwnVote(state: RaftState): void {
 }
 
 /**
- * A pre-vote changes no term, vote or timer (R2), and is rejected while the server hears from a leader (R4). The
+ * A pre-vote changes no term or vote, and delays no timer (R2). It is rejected while the server hears from a leader (R4). The
  * requested term must be above the current term (R3).
  */
 export function handlePreVoteRequest(state: RaftState, message: PreVoteRequest): void {
@@ -104,6 +105,7 @@ export function handlePreVoteRequest(state: RaftState, message: PreVoteRequest):
     term: granted ? message.term : state.currentTerm,
     granted,
   });
+  if (!isUpToDate(state, message.lastLogTerm, message.lastLogIndex)) campaignInsteadOf(state, message.from);
 }
 
 export function handlePreVoteResponse(state: RaftState, message: PreVoteResponse): void {

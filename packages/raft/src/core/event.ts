@@ -32,6 +32,8 @@ export type RaftEvent<P extends Proposal = Proposal> =
    * was the leader, a follower campaigns early (R4), unless the group uses leases.
    */
   | { readonly kind: "connectionLost"; readonly peer: ServerId }
+  /** The server has started again. If it knows no leader, it asks for pre-votes early (R4), unless the group uses leases. */
+  | { readonly kind: "restarted" }
   /**
    * Transfers leadership (§3.10). If `to` is null, the core picks the target. Success shows in `Ready.softState`, and
    * any failure, including a timeout, in `Ready.refused`.

@@ -1,6 +1,6 @@
 import { countOwnVote, noteOwnDurable } from "./election.js";
 import type { Proposal, RaftEvent } from "./event.js";
-import { handleConnectionLost } from "./fast-failover.js";
+import { handleConnectionLost, handleRestarted } from "./fast-failover.js";
 import { handleStoreDamaged, handleStoreRestored, mayRestoreStore } from "./healing.js";
 import { invariant, unreachable } from "./invariant.js";
 import { advanceTransfer, handleTransferLeadership } from "./leadership-transfer.js";
@@ -93,6 +93,9 @@ export class Raft<P extends Proposal = Proposal> {
         break;
       case "connectionLost":
         handleConnectionLost(state, event.peer);
+        break;
+      case "restarted":
+        handleRestarted(state);
         break;
       case "transferLeadership":
         handleTransferLeadership(state, event.to);

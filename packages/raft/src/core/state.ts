@@ -11,8 +11,8 @@ import type { Role } from "./ready.js";
 import { logIndex } from "./types.js";
 import type { LogBase, LogIndex, ServerId, Term } from "./types.js";
 
-/** After losing its leader, a server retries this many campaigns quickly. It then uses normal timeouts again. */
-const QUICK_CAMPAIGNS = 4;
+/** After losing its leader or a restart, a server retries this many campaigns quickly. It then uses normal timeouts again. */
+export const QUICK_CAMPAIGNS = 4;
 
 /** A leadership transfer in progress (§3.10). */
 export interface Transfer {

@@ -90,6 +90,34 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     "    state.leader !== candidate &&\n    !state.leaderConnectionLost",
     "    !state.leaderConnectionLost",
   ]),
+  election("R2", "a server waits for its timeout although a shorter log has asked it", [
+    " campaignInsteadOf(state, message.from);",
+    " void campaignInsteadOf;",
+  ]),
+  fastFailover("R2", "a shorter log makes a follower leave its working leader", [
+    "leader === null && !awaitsWinner",
+    "(leader !== null || !awaitsWinner)",
+  ]),
+  fastFailover("R2", "a shorter log makes a voter give up an election that is under way", [
+    "leader === null && !awaitsWinner",
+    "leader === null && (awaitsWinner || true)",
+  ]),
+  fastFailover("R2", "the servers that a shorter log asks all campaign at once", [
+    "campaignInTurn(state, successors(state, asker));",
+    "campaignInTurn(state, [options.id, asker]);",
+  ]),
+  fastFailover("R4", "a restarted server asks only once", [
+    "  state.quickCampaigns = QUICK_CAMPAIGNS;",
+    "  void QUICK_CAMPAIGNS;",
+  ]),
+  fastFailover("R4", "a server campaigns early without fast failover", [
+    "fastFailoverTicks === 0 || !isVoter",
+    "!isVoter",
+  ]),
+  fastFailover("R8", "restarted servers with leases all campaign when their promises end", [
+    "state.leader !== null || leaseSettings(state) !== null",
+    "state.leader !== null",
+  ]),
   fastFailover("R4", "a dropped connection makes a follower campaign although leases are in use", [
     "  if (leaseSettings(state) !== null || isPromised(state)) return;\n",
     "",

@@ -288,6 +288,8 @@ export class SimServer {
     this.status = this.core.status();
     checkInvariants(this.status, null);
     observer.started(this, this.status, recovered);
+    // A shell need not report a restart, so only some servers do.
+    if (bootEpoch > 1 && this.number % 3 !== 0) this.arrive({ kind: "restarted" });
     this.#tickLater(bootEpoch, this.#random.fraction());
   }
 

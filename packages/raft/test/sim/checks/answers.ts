@@ -3,6 +3,7 @@ import type { Command } from "../entry.js";
 import { check } from "../failure.js";
 import { describe } from "./promises.js";
 import type { Observed } from "./observed.js";
+import { mayCampaignInstead } from "./timers.js";
 
 /** Checks that requests are answered, and that responses and heartbeats stay within bounds (R2, R3, R10, R14). */
 export class AnswerChecks {
@@ -87,10 +88,12 @@ export class AnswerChecks {
         before.role === after.role &&
         before.leader === after.leader &&
         before.electionElapsedTicks === after.electionElapsedTicks &&
-        before.electionTimeoutTicks === after.electionTimeoutTicks &&
+        (before.electionTimeoutTicks === after.electionTimeoutTicks ||
+          (before.electionTimeoutTicks > after.electionTimeoutTicks &&
+            mayCampaignInstead(message, before))) &&
         // The first step after a restart sets the promise, whatever the event is (R8).
         (before.promisedUntilMicros === 0 || before.promisedUntilMicros === after.promisedUntilMicros),
-      "a pre-vote request changes nothing at the receiver (R2)",
+      "a pre-vote request at most hastens the campaign of a longer log without a leader (R2)",
       () => `${server.id} was asked ${JSON.stringify(message)}`,
     );
   }

@@ -46,6 +46,7 @@ const KINDS: readonly RaftEvent["kind"][] = [
   "readByMajority",
   "storeDamaged",
   "storeRestored",
+  "restarted",
 ];
 const ROLES: readonly RaftStatus["role"][] = ["follower", "preCandidate", "candidate", "leader"];
 

@@ -59,6 +59,10 @@ export class TimerChecks {
         () => `${server.id} would campaign after ${after.electionTimeoutTicks} ticks`,
       );
     }
+    if (event.kind === "restarted" && (before.configuration.lease ?? null) === null)
+      timer.fastCampaigns = FAST_CAMPAIGNS;
+    if (event.kind === "receive" && mayCampaignInstead(event.message, before))
+      timer.fastCampaigns = Math.max(1, timer.fastCampaigns);
     if (event.kind === "receive") this.#received(timer, event.message, after);
     if (event.kind === "tick" && hasCampaigned(before, after)) {
       check(
@@ -169,6 +173,12 @@ export class TimerChecks {
 function followed(timer: Timer, { configuration }: RaftStatus): void {
   if (timer.isFirst && (configuration.lease ?? null) === null) timer.fastCampaigns = FAST_CAMPAIGNS;
   timer.isFirst = false;
+}
+
+/** Whether a server without a leader is asked for a pre-vote by a shorter log (R2). */
+export function mayCampaignInstead(message: Message, { lastIndex, lastTerm, leader }: RaftStatus): boolean {
+  if (message.kind !== "preVoteRequest" || leader !== null) return false;
+  return message.lastLogTerm === lastTerm ? message.lastLogIndex < lastIndex : message.lastLogTerm < lastTerm;
 }
 
 function hasCampaigned(before: RaftStatus, after: RaftStatus): boolean {

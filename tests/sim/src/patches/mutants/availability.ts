@@ -89,6 +89,14 @@ export const AVAILABILITY_MUTANTS: readonly Mutant[] = [
     tests: FETCHING_FIRST,
   },
   {
+    rule: "R4",
+    says: "a restarted member waits before it asks for pre-votes",
+    file: "node/src/group/open-group.ts",
+    original: 'raft.step({ kind: "restarted" })',
+    replacement: "void raft",
+    tests: ["packages/node/test/group/majority-returns.ci.sim.test.ts"],
+  },
+  {
     rule: "S3",
     says: "a call that has waited in vain for the replay is answered from the checkpoint",
     file: "node/src/service/node-condition.ts",
