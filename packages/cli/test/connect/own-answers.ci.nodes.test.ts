@@ -5,6 +5,8 @@ import { planCluster, startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { freePorts } from "@raftkv/node";
 import { expect } from "chai";
+import { requireOneProcess } from "../../dist/connect/one-process.js";
+import { askReached, reachedIn } from "../../dist/connect/own-answer.js";
 import { PATIENTLY, raftkv } from "../support/captured.js";
 
 const [cert, key, ca] = [pemFile("server"), pemFile("server-key"), pemFile("ca")];
@@ -85,6 +87,22 @@ describe("health and status of a sound cluster (C30)", () => {
       const { code, output } = await run(command, [first, second]);
       expect(code, output).to.equal(0);
     });
+});
+
+describe("a node of another cluster that has a member's name (C30, R41)", () => {
+  it("neither answers for that member, nor counts as its second process", async () => {
+    const rowOfNewCluster = async () => {
+      const cluster = await startCluster({ nodes: 1 });
+      const [endpoint, status] = [cluster.endpoint("n1"), await cluster.settled()];
+      return { name: "n1", endpoint, route: { address: endpoint }, reachable: true, reason: null, status };
+    };
+    const [own, foreign] = [await rowOfNewCluster(), await rowOfNewCluster()];
+    const question = { timeoutMs: 60_000 };
+    // The route has led to the member, and leads to the other cluster now, as a shared load balancer may.
+    const [answer] = await askReached({ ...own, route: foreign.route }, question);
+    expect(reachedIn(answer).node?.clusterId).to.equal(own.status.clusterId);
+    await requireOneProcess([own, foreign], question);
+  });
 });
 
 describe("two processes of one member (R41)", () => {

@@ -6,6 +6,19 @@ const inProcess = (file: string) => mutantsIn(`../../launcher/src/${file}`, "emb
 const fence = mutantsIn("migration/fence.ts", "migration/fence");
 
 export const MUTANTS: readonly Mutant[] = [
+  mutantsIn("connect/own-answer.ts", "connect/own-answers")(
+    "C30",
+    "a node of another cluster answers for a member",
+    [" && node.clusterId === (status ?? node).clusterId", ""],
+  ),
+  mutantsIn("connect/one-process.ts", "connect/own-answers")(
+    "R41",
+    "namesakes in two clusters count as one member",
+    [
+      " && one.node.clusterId === other.node?.clusterId && one.node.name === other.node.name",
+      " && one.node.name === other.node?.name",
+    ],
+  ),
   fence("E8", "an import overwrites a key that was put after its check", [
     "lessThan(checked + 1)",
     "lessThan(checked + 2)",

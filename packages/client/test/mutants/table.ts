@@ -341,6 +341,11 @@ export const MUTANTS: readonly Mutant[] = [
   ),
   mutantsIn("recipes/line-scanner.ts", "recipes/holders")(
     "C32",
+    "the pages of one search show the line at different revisions",
+    ["limit, revision: scan.revision }", "limit }"],
+  ),
+  mutantsIn("recipes/line-scanner.ts", "recipes/holders")(
+    "C32",
     "a reader takes the nearest writer for the last, without having read the rest",
     ["scan.hasReadAll = false", "scan.hasReadAll = true"],
   ),

@@ -65,6 +65,27 @@ describe("a lock with several holders (C32)", () => {
         }
       }));
 
+  it("hands on a place that is given up between two pages of a newcomer's search", () =>
+    alone(async (client, cluster) => {
+      // So many holders need two pages, and the youngest is on the first.
+      const line = await lineOf(client, Array<number>(20).fill(20));
+      const other = await cluster.connect();
+      cluster.world.network.impair({
+        from: cluster.driver.machine,
+        to: cluster.machine("n1"),
+        lane: null,
+        delayMs: 20,
+      });
+      for (let afterMs = 0; afterMs < 200; afterMs += 10) {
+        const taken = other.lock("l", { holders: 20, ttlSeconds: 600 });
+        await pause(afterMs);
+        await line.pop()?.leave();
+        const lock = await Promise.race([taken, pause(2_000).then(() => null)]);
+        expect(lock, `the place that was free after ${afterMs} ms`).not.to.equal(null);
+        line.push({ holders: 20, lock, leave: async () => void (await lock?.release()) });
+      }
+    }));
+
   it("lets readers share it, and keeps later readers behind a writer", () =>
     alone(async (client) => {
       const line = await lineOf(client, [Infinity, Infinity, undefined, Infinity, Infinity]);

@@ -133,6 +133,27 @@ describe("a member that is behind fetches the log first (R42)", () => {
     );
   });
 
+  it("also when it falls behind a second time", () =>
+    returning({ bytesPerMs: LINK.fast }, async ({ away, client, cluster, leader }) => {
+      await until(
+        "it is ready",
+        async () => (await cluster.page(away, "/ready").catch(() => null))?.status === 200,
+      );
+      const { lastIndex: from } = await cluster.settled();
+      const mend = cluster.cut(leader, away, "bulk");
+      for (let at = 0; at < MISSED; at += 1) await client.put("again", VALUE);
+      mend();
+      const { appliedIndex } = await until(
+        "it has fetched most",
+        async () => {
+          const status = await cluster.status(away);
+          return status.lastIndex > from + 0.9 * MISSED && status;
+        },
+        SOON,
+      );
+      expect((appliedIndex - from) / MISSED).to.be.below(0.04);
+    }));
+
   it("but applies in the pauses of a slow link", () =>
     returning({ bytesPerMs: LINK.slow }, async ({ reaches, shareOf }) => {
       for (const share of [0.2, 0.5, 1])

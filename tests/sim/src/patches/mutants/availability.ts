@@ -106,6 +106,14 @@ export const AVAILABILITY_MUTANTS: readonly Mutant[] = [
   },
   {
     rule: "R42",
+    says: "only a member's first backlog holds its store back",
+    file: "node/src/group/replica/applier.ts",
+    original: "if (this.#appliedIndex >= this.#commitIndex) this.#fetching = null;",
+    replacement: "",
+    tests: FETCHING_FIRST,
+  },
+  {
+    rule: "R42",
     says: "small entries do not hold the store back",
     file: "node/src/group/replica/applier.ts",
     original: "entries * limits.entryMs + ",
