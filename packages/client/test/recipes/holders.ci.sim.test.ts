@@ -82,7 +82,7 @@ describe("a lock with several holders (C32)", () => {
         await line.pop()?.leave();
         const lock = await Promise.race([taken, pause(2_000).then(() => null)]);
         expect(lock, `the place that was free after ${afterMs} ms`).not.to.equal(null);
-        line.push({ holders: 20, lock, leave: async () => void (await lock?.release()) });
+        line.push({ holders: 20, lock, leave: async () => lock?.release() });
       }
     }));
 

@@ -1,7 +1,6 @@
 // Elections: a pre-vote round, then the real vote. A *promise* is a follower's undertaking not to elect another leader
 // while its leader's lease may be running (lease.ts).
 import { maybeCommit } from "./commit.js";
-import { campaignInsteadOf } from "./fast-failover.js";
 import { invariant } from "./invariant.js";
 import { isPromised, leaseSettings } from "./lease.js";
 import type { PreVoteRequest, PreVoteResponse, VoteRequest, VoteResponse } from "./messages.js";
@@ -105,7 +104,6 @@ export function handlePreVoteRequest(state: RaftState, message: PreVoteRequest):
     term: granted ? message.term : state.currentTerm,
     granted,
   });
-  if (!isUpToDate(state, message.lastLogTerm, message.lastLogIndex)) campaignInsteadOf(state, message.from);
 }
 
 export function handlePreVoteResponse(state: RaftState, message: PreVoteResponse): void {
@@ -215,7 +213,7 @@ export function noteOwnDurable(state: RaftState): void {
 }
 
 /** Compares logs by the term of the last entry, then by length (§3.6.1, R5). */
-function isUpToDate(state: RaftState, lastLogTerm: Term, lastLogIndex: LogIndex): boolean {
+export function isUpToDate(state: RaftState, lastLogTerm: Term, lastLogIndex: LogIndex): boolean {
   const { log } = state;
   return lastLogTerm > log.lastTerm || (lastLogTerm === log.lastTerm && lastLogIndex >= log.lastIndex);
 }

@@ -7,7 +7,9 @@ import {
   handleVoteRequest,
   handleVoteResponse,
   hearsAnotherLeader,
+  isUpToDate,
 } from "./election.js";
+import { campaignInsteadOf } from "./fast-failover.js";
 import { handleHeartbeatRequest, handleHeartbeatResponse } from "./heartbeat.js";
 import { invariant, unreachable } from "./invariant.js";
 import { handleTimeoutNow } from "./leadership-transfer.js";
@@ -33,6 +35,8 @@ export function receive(state: RaftState, message: Message): void {
   switch (message.kind) {
     case "preVoteRequest":
       handlePreVoteRequest(state, message);
+      if (!isUpToDate(state, message.lastLogTerm, message.lastLogIndex))
+        campaignInsteadOf(state, message.from);
       return;
     case "preVoteResponse":
       handlePreVoteResponse(state, message);

@@ -7,6 +7,7 @@ const reply = mutantsIn("core/reply.ts");
 const role = mutantsIn("core/role.ts");
 const receive = mutantsIn("core/receive.ts");
 const fastFailover = mutantsIn("core/fast-failover.ts");
+const returning = mutantsIn("core/fast-failover.ts", "core/returning");
 const heartbeat = mutantsIn("core/heartbeat.ts");
 const lease = mutantsIn("core/lease.ts");
 
@@ -90,31 +91,32 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     "    state.leader !== candidate &&\n    !state.leaderConnectionLost",
     "    !state.leaderConnectionLost",
   ]),
-  election("R2", "a server waits for its timeout although a shorter log has asked it", [
-    " campaignInsteadOf(state, message.from);",
-    " void campaignInsteadOf;",
-  ]),
-  fastFailover("R2", "a shorter log makes a follower leave its working leader", [
+  mutantsIn("core/receive.ts", "core/returning")(
+    "R2",
+    "a server waits for its timeout although a shorter log has asked it",
+    [" campaignInsteadOf(state, message.from);", " void campaignInsteadOf;"],
+  ),
+  returning("R2", "a shorter log makes a follower leave its working leader", [
     "leader === null && !awaitsWinner",
     "(leader !== null || !awaitsWinner)",
   ]),
-  fastFailover("R2", "a shorter log makes a voter give up an election that is under way", [
+  returning("R2", "a shorter log makes a voter give up an election that is under way", [
     "leader === null && !awaitsWinner",
     "leader === null && (awaitsWinner || true)",
   ]),
-  fastFailover("R2", "the servers that a shorter log asks all campaign at once", [
+  returning("R2", "the servers that a shorter log asks all campaign at once", [
     "campaignInTurn(state, successors(state, asker));",
     "campaignInTurn(state, [options.id, asker]);",
   ]),
-  fastFailover("R4", "a restarted server asks only once", [
+  returning("R4", "a restarted server asks only once", [
     "  state.quickCampaigns = QUICK_CAMPAIGNS;",
     "  void QUICK_CAMPAIGNS;",
   ]),
-  fastFailover("R4", "a server campaigns early without fast failover", [
+  returning("R4", "a server campaigns early without fast failover", [
     "fastFailoverTicks === 0 || !isVoter",
     "!isVoter",
   ]),
-  fastFailover("R8", "restarted servers with leases all campaign when their promises end", [
+  returning("R8", "restarted servers with leases all campaign when their promises end", [
     "state.leader !== null || leaseSettings(state) !== null",
     "state.leader !== null",
   ]),
