@@ -119,7 +119,7 @@ describe("raftkv queue", () => {
     const unawaited = (key: string) =>
       client.stm((tx) => {
         tx.put("beside", "");
-        void hooks.add(tx, key, "lost").catch(() => undefined);
+        void hooks.add(tx, key, "lost");
       });
     for (const key of ["k", ""]) expect(await codeOf(unawaited(key))).to.equal("INVALID_ARGUMENT");
     expect(await client.get("beside")).to.equal(null);

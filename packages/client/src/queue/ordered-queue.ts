@@ -88,7 +88,10 @@ export class OrderedQueue<Input = unknown, Output = Input> {
     const adding = this.#adding(second as string, third);
     const attempt = first as Attempt;
     attempt.unfinishedCalls += 1;
-    return adding(first).finally(() => (attempt.unfinishedCalls -= 1));
+    const added = adding(first).then(() => void (attempt.unfinishedCalls -= 1));
+    // The transaction fails unless the call has succeeded, so its rejection need not end the process too.
+    added.catch(() => undefined);
+    return added;
   }
 
   async #addAlone(key: string, data: unknown, options: unknown, surplus: unknown): Promise<void> {
