@@ -1,4 +1,4 @@
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { constants, openSync, rmSync } from "node:fs";
 import { Socket } from "node:net";
 import { join } from "node:path";
@@ -10,6 +10,7 @@ import { LINE_LENGTH_MAX } from "../report/timeline.js";
 /** A pipe that is still open this long after its run belongs to a daemon. */
 const DRAIN_MS = 1_000;
 const BLOCK_EVERY_MS = 10;
+const ENV = { PATH: `/usr/bin:/bin:${process.env["PATH"]}` };
 
 /**
  * A pipe that reports the lines which a run writes to it, and passes them on to a stream, as `tee` does. It is a named
@@ -29,7 +30,7 @@ export class Tap {
 
   constructor(directory: string, onLine: (line: string) => void, into?: NodeJS.WritableStream) {
     const path = join(directory, "pipe");
-    execFileSync("mkfifo", [path], { env: { PATH: `/usr/bin:/bin:${process.env["PATH"]}` } });
+    execFileSync("mkfifo", [path], { env: ENV });
     const fd = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
     this.fd = openSync(path, constants.O_WRONLY);
     rmSync(path);
@@ -55,8 +56,19 @@ export class Tap {
     this.#into?.off("drain", this.#resume);
     this.#source.resume();
     await waitUntil(() => !this.#source.readable, { limitMs: DRAIN_MS, everyMs: 1 });
-    this.#isFinishing = false;
+    if (this.#source.readable) this.#handOver();
     if (this.#openLine !== "") this.#report("\n");
+  }
+
+  /** Leaves the pipe to a `cat`, because a daemon outlives this process, and would then die of SIGPIPE. */
+  #handOver(): void {
+    // `read` passes what Node.js has buffered to the "data" listener.
+    this.#source.read();
+    const into = (this.#into as { fd?: number } | undefined)?.fd ?? "ignore";
+    spawn("cat", { stdio: [this.#source, into, "ignore"], detached: true, env: ENV })
+      .on("error", () => undefined)
+      .unref();
+    this.#source.destroy();
   }
 
   #report(text: string): void {
