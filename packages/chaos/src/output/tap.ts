@@ -32,7 +32,8 @@ export class Tap {
     const path = join(directory, "pipe");
     execFileSync("mkfifo", [path], { env: ENV });
     const fd = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
-    this.fd = openSync(path, constants.O_WRONLY);
+    // The program can read its end too, so that it gets no SIGPIPE if this process is killed.
+    this.fd = openSync(path, constants.O_RDWR);
     rmSync(path);
     this.#closeFd = keepBlocking(this.fd);
     this.#into = into;

@@ -168,7 +168,9 @@ describe("raftkv chaos", () => {
         if (isTerminal && !hasTerminals()) this.skip();
         const endBy = async (signal: NodeJS.Signals): Promise<void> => {
           const TMPDIR = temporaryDirectory();
-          const program = script('trap "touch $TMPDIR/resumed; exit" INT TERM HUP; "$@" kv watch k & wait');
+          const program = script(
+            'trap "echo bye; touch $TMPDIR/resumed; exit" INT TERM HUP; "$@" kv watch k & wait',
+          );
           const words = [process.execPath, ...RAFTKV, "chaos", `--faults=${fault}`, ...program];
           const line = `echo pid $$; exec ${words.map((word) => `'${word}'`).join(" ")}`;
           const options = { env: { ...process.env, TMPDIR, SHELL: "/bin/sh" } };
