@@ -45,7 +45,10 @@ const MUTANTS = [
   ofAdd(
     "two adds in one transaction take the same number",
     "tx.increment(folder.tail);",
-    "tx.put(folder.tail, String(numberIn(await tx.get(folder.tail)) + 1));",
+    `return tx.get(folder.tail).then((tail) => {
+      tx.put(folder.tail, String(numberIn(tail) + 1));
+      tx.put(folder.item(numberIn(tail) + 1), json);
+    });`,
     STUCK,
   ),
   ofItems(

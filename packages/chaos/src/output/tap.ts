@@ -61,12 +61,16 @@ export class Tap {
     if (this.#openLine !== "") this.#report("\n");
   }
 
-  /** Leaves the pipe to a `cat`, because a daemon outlives this process, and would then die of SIGPIPE. */
+  /** Leaves the pipe to a `cat`, because a daemon outlives this process, and would block once the pipe is full. */
   #handOver(): void {
     // `read` passes what Node.js has buffered to the "data" listener.
     this.#source.read();
     const into = (this.#into as { fd?: number } | undefined)?.fd ?? "ignore";
-    spawn("cat", { stdio: [this.#source, into, "ignore"], detached: true, env: ENV })
+    spawn("/bin/sh", ["-c", "cat || exec cat >/dev/null"], {
+      stdio: [this.#source, into, "ignore"],
+      detached: true,
+      env: ENV,
+    })
       .on("error", () => undefined)
       .unref();
     this.#source.destroy();

@@ -193,7 +193,8 @@ export async function removeJob(
       .if(compare(kv?.key ?? layout.job + id).modRevision.equals(kv?.modRevision ?? 0))
       .then(...removal(layout, id, pointer?.text() ?? id), ...more)
       .commit(options);
-    if (removed.succeeded) return removed.results.some((one) => one.kind === "delete" && one.deleted > 0);
+    if (removed.succeeded)
+      return kv !== null || removed.results.some((one) => one.kind === "delete" && one.deleted > 0);
   }
 }
 

@@ -89,8 +89,9 @@ export class OrderedQueue<Input = unknown, Output = Input> {
     const attempt = first as Attempt;
     attempt.unfinishedCalls += 1;
     const added = adding(first).then(() => void (attempt.unfinishedCalls -= 1));
-    // The transaction fails unless the call has succeeded, so its rejection need not end the process too.
-    added.catch(() => undefined);
+    // The transaction fails unless the call has succeeded, so its rejection need not end the process too. That of
+    // another version of the client does not count.
+    if (attempt.unfinishedCalls > 0) added.catch(() => undefined);
     return added;
   }
 
@@ -187,12 +188,12 @@ export class OrderedQueue<Input = unknown, Output = Input> {
   #adding(key: string, data: unknown): (tx: Stm) => Promise<void> {
     const folder = new Folder(this.jobs.name, toName("key", key));
     const json = encodeJson(data, this.#schema);
-    return async (tx) => {
+    return (tx) => {
       // Every add enqueues the job, so that a stopped key goes on. A taken id makes this do nothing.
       tx.enqueue(this.#jobOf(key));
       // The increment comes before the read, so that the adds in one `Promise.all` get different numbers.
       tx.increment(folder.tail);
-      tx.put(folder.item(numberIn(await tx.get(folder.tail))), json);
+      return tx.get(folder.tail).then((tail) => tx.put(folder.item(numberIn(tail)), json));
     };
   }
 

@@ -118,9 +118,9 @@ export class Attempt implements Stm {
     try {
       result = await body(this);
       refuseGenerator("what the function returns", result);
+      if (this.#readFailure !== null) throw this.#readFailure;
       if (this.unfinishedCalls > 0)
         throw invalid("the transaction has ended before an add(): await that call");
-      if (this.#readFailure !== null) throw this.#readFailure;
     } catch (error) {
       // A read failed because the snapshot was compacted and could not advance. Run the body again at a newer revision.
       if (isCompacted(this.#readFailure)) return null;
