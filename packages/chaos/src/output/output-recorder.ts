@@ -7,6 +7,9 @@ import { keepLast } from "../report/timeline.js";
 import type { Stage } from "../run/stage.js";
 import { Tap } from "./tap.js";
 
+/** This is far above what a daemon keeps waiting for a slow reader, so a daemon cannot hold up the next run. */
+const BACKLOG_BYTES_MAX = 8 * 1024 * 1024;
+
 /** The recording of one run. */
 export interface Recording {
   /** The run gets these descriptors as its standard output and standard error. */
@@ -29,6 +32,7 @@ export class OutputRecorder {
   readonly #stage: Stage;
   /** Each run gets a tap for each of these streams. */
   readonly #streams: readonly NodeJS.WritableStream[];
+  #taps: Tap[] = [];
 
   constructor(context: Context, stage: Stage) {
     this.#stage = stage;
@@ -42,9 +46,9 @@ export class OutputRecorder {
     this.#streams = areOne ? [context.out] : [context.out, context.err];
   }
 
-  /** Whether a slow reader has output left to read, so that no further run should begin. */
+  /** Whether a slow reader has much output left to read, so that no further run should begin. */
   get isReaderBehind(): boolean {
-    return this.#streams.some((stream) => (stream as Writable).writableNeedDrain);
+    return this.#streams.some((stream) => (stream as Writable).writableLength > BACKLOG_BYTES_MAX);
   }
 
   begin(): Recording {
@@ -56,7 +60,13 @@ export class OutputRecorder {
     };
     const streams = this.isRecording ? this.#streams : [];
     const taps = streams.map((stream) => new Tap(this.#stage.cluster.dir, onLine, stream));
+    this.#taps = [...this.#taps.filter((tap) => tap.isOpen), ...taps];
     const [out, err = out] = taps;
     return { fds: [out?.fd ?? 1, err?.fd ?? 2], finish: () => Promise.all(taps.map((tap) => tap.finish())) };
+  }
+
+  /** Ends the recording, once the last run has ended. Daemons keep their output. */
+  close(): void {
+    for (const tap of this.#taps) tap.close();
   }
 }

@@ -19,7 +19,7 @@ const ENV = { PATH: `/usr/bin:/bin:${process.env["PATH"]}` };
 export class Tap {
   /** The descriptor for the program. */
   readonly fd: number;
-  readonly #source: Socket;
+  #source: Socket;
   readonly #closeFd: () => void;
   readonly #into: NodeJS.WritableStream | undefined;
   readonly #onLine: (line: string) => void;
@@ -38,11 +38,19 @@ export class Tap {
     this.#closeFd = keepBlocking(this.fd);
     this.#into = into;
     this.#onLine = onLine;
-    this.#source = new Socket({ fd, writable: false }).unref();
-    this.#source.on("data", (bytes: Buffer) => {
-      this.#source.pause();
+    this.#source = this.#listen(new Socket({ fd, writable: false }));
+  }
+
+  /** Whether more output may come. */
+  get isOpen(): boolean {
+    return this.#source.readable;
+  }
+
+  #listen(source: Socket): Socket {
+    return source.unref().on("data", (bytes: Buffer) => {
+      source.pause();
       this.#report(this.#decoder.write(bytes));
-      if (into?.write(bytes) === false && !this.#isFinishing) into.once("drain", this.#resume);
+      if (this.#into?.write(bytes) === false && !this.#isFinishing) this.#into.once("drain", this.#resume);
       else this.#resume();
     });
   }
@@ -56,24 +64,36 @@ export class Tap {
     this.#isFinishing = true;
     this.#into?.off("drain", this.#resume);
     this.#source.resume();
-    await waitUntil(() => !this.#source.readable, { limitMs: DRAIN_MS, everyMs: 1 });
-    if (this.#source.readable) this.#handOver();
+    await waitUntil(() => !this.isOpen, { limitMs: DRAIN_MS, everyMs: 1 });
+    this.#isFinishing = false;
+    if (this.isOpen) {
+      // A daemon's output goes through a `cat` from now on, which keeps the pipe empty if this process is killed.
+      const relay = this.#handOver(this.#into === undefined ? "ignore" : "pipe");
+      if (relay !== null) this.#source = this.#listen(relay);
+    }
     if (this.#openLine !== "") this.#report("\n");
   }
 
-  /** Leaves the pipe to a `cat`, because a daemon outlives this process, and would block once the pipe is full. */
-  #handOver(): void {
+  /**
+   * Lets a daemon's output bypass this process, which it outlives. This must come last: a child that shares the
+   * stream's descriptor makes it blocking, so that a slow reader would hold up the faults.
+   */
+  close(): void {
+    if (this.isOpen) this.#handOver((this.#into as { fd?: number } | undefined)?.fd ?? "ignore");
+  }
+
+  /** Leaves the source to a `cat`, and returns its output if `into` is "pipe". */
+  #handOver(into: number | "pipe" | "ignore"): Socket | null {
     // `read` passes what Node.js has buffered to the "data" listener.
     this.#source.read();
-    const into = (this.#into as { fd?: number } | undefined)?.fd ?? "ignore";
-    spawn("/bin/sh", ["-c", "cat || exec cat >/dev/null"], {
+    const cat = spawn("/bin/sh", ["-c", "cat || exec cat >/dev/null"], {
       stdio: [this.#source, into, "ignore"],
       detached: true,
       env: ENV,
-    })
-      .on("error", () => undefined)
-      .unref();
+    });
+    cat.on("error", () => undefined).unref();
     this.#source.destroy();
+    return (cat.stdout as Socket | undefined) ?? null;
   }
 
   #report(text: string): void {

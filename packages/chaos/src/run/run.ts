@@ -148,6 +148,7 @@ export class Run {
     const timer = setTimeout(() => program.supervisor.stop(), patienceMs);
     await Promise.all([this.#programEnded, program.callers.close()]);
     clearTimeout(timer);
+    program.recorder.close();
   }
 
   /** Carries out the first two phases. */
