@@ -229,8 +229,8 @@ export class WalAppender {
     const segmentOfPreviousBatch = this.segments.at(wasFirstInSegment ? -2 : -1);
     if (segmentOfPreviousBatch !== undefined) segmentOfPreviousBatch.isFollowed = true;
     // The next segment is prepared once this one is half full. It is then ready in time, and a small log never needs a
-    // second file. A log that has outrun the last preparation, as a backlog does, needs the longer lead.
-    if (this.#preparer.wasLate || use.bytes * 2 > segment.bytes) void this.#preparer.prepare();
+    // second file.
+    if (use.bytes * 2 > segment.bytes) void this.#preparer.prepare();
   }
 
   /**

@@ -18,11 +18,8 @@ export class SegmentPreparer {
   readonly spares: string[] = [];
   /** Whether the next segment has its disk space already. */
   isReady = false;
-  /** Whether the last segment was still being prepared when the log needed it. */
-  wasLate = false;
   readonly #options: PreparerOptions;
   #nextNumber: number;
-  #isAwaited = false;
   /** Never rejects. A failure is thrown later, by `take`. It is null before `prepare`, and again after `take`. */
   #preparation: Promise<Prepared> | null = null;
 
@@ -38,10 +35,7 @@ export class SegmentPreparer {
 
   /** Returns the next segment once it is ready, grown to at least `bytesMin`. */
   async take(bytesMin: number): Promise<OpenSegment> {
-    this.wasLate = this.#preparation !== null && !this.isReady;
-    this.#isAwaited = true;
     let outcome = await this.prepare();
-    this.#isAwaited = false;
     this.#preparation = null;
     if ("error" in outcome && (isOutOfFiles(outcome.error) || isOutOfSpace(outcome.error))) {
       // The background attempt may have failed hours ago, so try again. This uses a new file, so it does not break the
@@ -72,7 +66,7 @@ export class SegmentPreparer {
     const { fileSystem, dir } = this.#options;
     const spare = this.spares.pop();
     const recycled = spare === undefined ? null : await recycleSegment(fileSystem, dir, spare, plan);
-    return recycled ?? createSegment(fileSystem, dir, plan, () => this.#isAwaited);
+    return recycled ?? createSegment(fileSystem, dir, plan);
   }
 
   /** Waits for any preparation in progress. With `remove`, deletes the spares and the unused segment. */

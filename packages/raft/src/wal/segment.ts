@@ -133,14 +133,13 @@ export async function createSegment(
   fileSystem: FileSystem,
   dir: string,
   segment: SegmentPlan,
-  isAwaited?: () => boolean,
 ): Promise<OpenSegment> {
   const temporary = temporaryPath(`${dir}/${segmentName(segment.number)}`);
   const header = encodeSegmentHeader(segment.number, segment.epoch, ZEROED_FORMAT);
   const temporaryFile = await retryOnEmfile(() => fileSystem.open(temporary, "create"));
   try {
     await writeAll(temporaryFile, [header], 0);
-    await writeZeros(temporaryFile, SEGMENT_HEADER_BYTES, segment.bytes, isAwaited);
+    await writeZeros(temporaryFile, SEGMENT_HEADER_BYTES, segment.bytes);
   } catch (error) {
     // Free the partial file, because the store needs the remaining space (W12).
     if (isOutOfSpace(error)) await fileSystem.unlink(temporary);
@@ -233,15 +232,11 @@ export async function growSegment(segment: OpenSegment, bytes: number): Promise<
 
 /**
  * Preallocates by writing zeros, because Node.js has no fallocate and `truncate` only makes a sparse file. Each MiB is
- * synced separately, so that a log write never has to wait while a whole segment is flushed. Once the log
- * waits for this file, there is no such write, and the rest takes one sync.
+ * synced separately, so that a log write never has to wait while a whole segment is flushed.
  */
-async function writeZeros(file: LogFile, from: number, to: number, isAwaited = () => false): Promise<void> {
-  for (let at = from; at < to;) {
-    const [start, end] = [at, isAwaited() ? to : Math.min(to, at + ZEROS.length)];
-    const pieces: Buffer[] = [];
-    for (; at < end; at += ZEROS.length) pieces.push(ZEROS.subarray(0, Math.min(ZEROS.length, end - at)));
-    await writeAll(file, pieces, start);
+async function writeZeros(file: LogFile, from: number, to: number): Promise<void> {
+  for (let at = from; at < to; at += ZEROS.length) {
+    await writeAll(file, [ZEROS.subarray(0, Math.min(ZEROS.length, to - at))], at);
     await file.sync();
   }
 }
