@@ -19,12 +19,12 @@ const OTHER_LOADS = "put-1,put-256,get-1,get-64,get-4k,get-16k,get-256k,range-16
 
 /** The runs behind the page. `name` is the benchmark's name for `npm run bench`, and `minutes` is its time on two cores. */
 const RUNS = {
-  sustained: { name: "sustained", script: "sustained.js", minutes: 18, args: "--seconds 60" },
+  sustained: { name: "sustained", script: "sustained.js", minutes: 20, args: "--rounds 3 --seconds 20" },
   returning: {
     name: "returning",
     script: "returning/main.js",
     minutes: 20,
-    args: "--only small,hasty,stored,large,flood",
+    args: "--rounds 3 --only small,majority,stored,large,flood",
   },
   sizes: {
     name: "compare",
@@ -48,7 +48,7 @@ const RUNS = {
     name: "light",
     script: "light/main.js",
     minutes: 4,
-    args: "--rounds 3 --warm-rounds 0 --only kubernetes,idle,start",
+    args: "--rounds 3 --warm-rounds 0 --only kubernetes,idle,command,start",
   },
   failover: {
     name: "failover",
@@ -113,7 +113,7 @@ const ABOUT = `Writes the tables of docs/performance.md, and the README's table 
 unless all results are there, come from the same source of the product, and have no unsynced requests, nor failed ones in a healthy cluster.
 A run that fails does not stop the others, and --measure can repeat it alone.
 
-The runs use the etcd, kube-apiserver and redis-server on the PATH:
+The runs use the etcd, etcdctl, kube-apiserver and redis-server on the PATH:
 ${Object.entries(RUNS)
   .map(
     ([run, { name, minutes, args }]) => `  ${run.padEnd(11)}${minutes} min  npm run bench ${name} -- ${args}`,

@@ -19,7 +19,7 @@ import type { LightOptions, LoadName } from "./options.js";
 const MIB = 1024 * 1024;
 /** V8 has compiled most of what Kubernetes needs by this run on the same nodes. */
 const WARM_RUN = 5;
-const FULL = { configMaps: 1_000, settleSeconds: 5, idleSeconds: 30, mixedSeconds: 10, commands: 5 };
+const FULL = { configMaps: 1_000, settleSeconds: 5, idleSeconds: 30, mixedSeconds: 10, commands: 15 };
 /** Idle nodes are measured as they are monitored, at the interval of Prometheus's sample configuration. */
 const SCRAPE_SECONDS = 15;
 const QUICK = { configMaps: 20, settleSeconds: 0, idleSeconds: 1, mixedSeconds: 1, commands: 1 };
@@ -100,22 +100,25 @@ function mixed({ options, progress, running, signal }: Turn): Promise<Figures> {
 }
 
 async function command({ build, options, running, signal }: Turn): Promise<Figures> {
-  if (build === null) return {};
-  const env = { ...plainEnvironment(), RAFTKV_ENDPOINTS: addressesOf(running).join(",") };
-  const time = (...args: string[]) => timeProcess(build.node, args, { env, signal });
-  const raftkv = commandOf(build);
+  const endpoints = addressesOf(running).join(",");
+  const env = { ...plainEnvironment(), RAFTKV_ENDPOINTS: endpoints, ETCDCTL_ENDPOINTS: endpoints };
+  const run = (...args: string[]) =>
+    build === null
+      ? timeProcess("etcdctl", args, { env, signal })
+      : timeProcess(build.node, [commandOf(build), "kv", ...args], { env, signal });
   // The first calls fill the page cache and the cache of compiled code, as any earlier use of the command would.
-  await time(raftkv, "kv", "put", "greeting", "hello");
-  await time(raftkv, "kv", "get", "greeting");
+  await run("put", "greeting", "hello");
+  await run("get", "greeting");
   const gets: number[] = [];
   const bare: number[] = [];
   while (gets.length < sizesOf(options).commands) {
-    const { cpuSeconds, stdout } = await time(raftkv, "kv", "get", "greeting");
-    if (stdout !== "hello") throw new Error(`raftkv kv get printed "${stdout}"`);
-    gets.push(cpuSeconds * 1000);
-    bare.push((await time("-e", "0")).cpuSeconds * 1000);
+    const { seconds, stdout } = await run("get", "greeting");
+    if (!stdout.includes("hello")) throw new Error(`the get printed "${stdout}"`);
+    gets.push(seconds * 1000);
+    if (build !== null)
+      bare.push((await timeProcess(build.node, ["-e", "0"], { env, signal })).seconds * 1000);
   }
-  return { commandCpu: median(gets), bareCpu: median(bare) };
+  return { commandMs: median(gets), ...(build === null ? {} : { bareMs: median(bare) }) };
 }
 
 function sizesOf({ quick }: LightOptions): typeof FULL {

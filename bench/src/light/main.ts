@@ -60,8 +60,7 @@ class LightBench {
     const loads = options.loads.filter((load) => load !== "kubernetes" || missing === null);
     // Every load starts a cluster, so `start` needs a turn of its own only if there is no other load.
     this.#loads = loads.filter((load) => load !== "start" || loads.length === 1);
-    const turns = this.#loads.flatMap((load) => this.#takers(load));
-    this.#progress = new Progress(turns.length * options.rounds);
+    this.#progress = new Progress(this.#loads.length * contestants.length * options.rounds);
   }
 
   async run(): Promise<LightResults> {
@@ -70,7 +69,7 @@ class LightBench {
     try {
       for (let round = 1; round <= rounds; round += 1) {
         for (const load of this.#loads) {
-          const takers = inTurns(this.#takers(load), round);
+          const takers = inTurns(this.#contestants, round);
           if (load === "idle") await this.#idleTogether(takers, round);
           else for (const contestant of takers) await this.#turn(contestant, load, round);
           this.#signal.throwIfAborted();
@@ -88,10 +87,6 @@ class LightBench {
       samples: this.#samples,
       failures: this.#failures,
     };
-  }
-
-  #takers(load: LoadName): Contestant[] {
-    return this.#contestants.filter(({ build }) => load !== "command" || build !== null);
   }
 
   /** Idle clusters hardly disturb each other, so they start one by one and then share the same 30 seconds. */

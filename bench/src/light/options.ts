@@ -13,7 +13,7 @@ settings, and the contestants take turns. Prints medians, their range, and the r
   kubernetes  a kube-apiserver creates, lists, watches and deletes 2,000 objects
   idle        30 s without a request, but for a scrape of /metrics every 15 s
   mixed       100 requests a second from five clients, with 100 watches
-  command     \`raftkv kv get\`, beside a bare \`node -e 0\`
+  command     \`raftkv kv get\`, beside \`etcdctl get\` and a bare \`node -e 0\`
   start       \`raftkv cluster start --detach\``;
 
 const LOAD_NAMES = ["kubernetes", "idle", "mixed", "command", "start"] as const;

@@ -64,21 +64,20 @@ function statusBytes(pid: number, name: string): number {
   }
 }
 
-/** Runs a program to its end. Bash's `time` reports milliseconds, whereas /proc counts in ticks of 10 ms. */
+/** Runs a program to its end. Bash's `time` leaves out what starting a child costs this large process. */
 export async function timeProcess(
   program: string,
   args: readonly string[],
   options: { readonly env: NodeJS.ProcessEnv; readonly signal: AbortSignal },
-): Promise<{ readonly cpuSeconds: number; readonly stdout: string }> {
-  const script = 'TIMEFORMAT="%3U %3S"; time "$@"';
+): Promise<{ readonly seconds: number; readonly stdout: string }> {
+  const script = 'TIMEFORMAT="%3R"; time "$@"';
   const { stdout, stderr } = await promisify(execFile)(
     "bash",
     ["-c", script, "bash", program, ...args],
     options,
   );
   // The locale may use a decimal comma.
-  const [user, system] = stderr.replaceAll(",", ".").trim().split(/\s+/).slice(-2);
-  return { cpuSeconds: Number(user) + Number(system), stdout };
+  return { seconds: Number(stderr.replaceAll(",", ".").trim().split(/\s+/).at(-1)), stdout };
 }
 
 let ticks: number | null = null;

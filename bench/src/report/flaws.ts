@@ -25,7 +25,8 @@ export function flawsOf(results: PageResults): string[] {
     flaws.push(`the results come from different builds: ${list.join("; ")}`);
   }
   const needs = {
-    "sustained is shorter than a minute": sustained && sustained.seconds >= SUSTAINED_SECONDS_MIN,
+    "sustained has less than a minute of each flood":
+      sustained && sustained.rounds * sustained.seconds >= SUSTAINED_SECONDS_MIN,
     "light lacks etcd": light?.contestants.some(({ name }) => name === "etcd"),
     "light lacks Kubernetes": light?.kubernetes !== null,
     "failover lacks etcd": failover?.trials.some(({ side }) => side === "etcd"),

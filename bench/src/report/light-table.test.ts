@@ -38,8 +38,8 @@ describe("The table of light loads", () => {
 
   it("compares the command with a bare start of the same Node.js", () => {
     const { rows } = tableOf(
-      [ON_24, [{ commandCpu: 120, bareCpu: 40 }]],
-      [ON_20, [{ commandCpu: 1_200, bareCpu: 60 }]],
+      [ON_24, [{ commandMs: 120, bareMs: 40 }]],
+      [ON_20, [{ commandMs: 1_200, bareMs: 60 }]],
     );
     expect(rows.map((row) => row.slice(1))).to.deep.equal([
       ["120", "3.00 × bare", "1,200", "20.0 × bare"],

@@ -16,8 +16,8 @@ const TITLES = {
   mixedCpu: "mixed for 10 s: CPU, s",
   mixedP99: "mixed: p99, ms",
   mixedMemory: "mixed: largest node, MiB",
-  commandCpu: "`raftkv kv get`: CPU, ms",
-  bareCpu: "bare `node -e 0`: CPU, ms",
+  commandMs: "`etcdctl get` or `raftkv kv get`, ms",
+  bareMs: "bare `node -e 0`, ms",
   start: "start a cluster, s",
 } as const;
 
@@ -51,8 +51,8 @@ export function lightTable({ contestants, quick, samples }: LightResults): Table
   const cellsOf = (contestant: number, figure: Figure): string[] => {
     const values = valuesOf(contestant, figure);
     if (contestant === etcd) return [spread(values)];
-    const isCommand = figure === "commandCpu";
-    const base = median(isCommand ? valuesOf(contestant, "bareCpu") : valuesOf(etcd, figure));
+    const isCommand = figure === "commandMs";
+    const base = median(isCommand ? valuesOf(contestant, "bareMs") : valuesOf(etcd, figure));
     const hasRatio = values.length > 0 && base > 0;
     return [spread(values), hasRatio ? `${times(median(values) / base)}${isCommand ? " bare" : ""}` : ""];
   };

@@ -49,7 +49,8 @@ export const CHART = "speed.svg";
 /** Each section's text, or null if it has no results. */
 export const SECTIONS: Readonly<Record<string, (results: PageResults) => string | null>> = {
   machine: ({ sizes }) => sizes && machineSection(sizes),
-  sustained: ({ sustained }) => sustained && markdownTable(sustainedTable(sustained)).trimEnd(),
+  sustained: ({ sustained }) =>
+    sustained && `${markdownTable(sustainedTable(sustained))}\n${roundsSentence(sustained.rounds)}`,
   returning: ({ returning }) => returning && markdownTable(returningTable(returning.runs)).trimEnd(),
   sizes: ({ sizes }) => sizes && heavySection(sizes),
   heavy: ({ heavy }) => heavy && heavySection(heavy),

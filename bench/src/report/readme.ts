@@ -3,10 +3,11 @@ import { UsageError } from "@raftkv/kit";
 import type { SideName } from "../sides/side.js";
 import { EQUAL_TIMEOUT_MS } from "./failover-table.js";
 import type { Harm } from "./failover-table.js";
+import type { Figures } from "./light-table.js";
 import type { PageResults } from "./page.js";
 import { markdownTable } from "./plain.js";
 import type { Measurement, Results } from "./results.js";
-import { HEADLINE_SCENE } from "./returning-table.js";
+import type { Run } from "./returning-table.js";
 import { median, percentile } from "./summary.js";
 import { CONNECTION_COUNTS } from "./sustained-table.js";
 import type { Load } from "./sustained-table.js";
@@ -57,25 +58,34 @@ function headlines({ failover, heavy, large, light, returning, sizes, sustained 
     results?.measurements.filter(
       ({ side, workload }) => workload === name && side !== "raftkv" && isSide(side),
     ) ?? [];
-  const pauseAfter = (title: string, wanted: Harm): Headline =>
+  const firstWriteAfter = (title: string, wanted: Harm): Headline =>
     cost(title, " ms", (isSide) =>
       failover?.trials.flatMap(({ electionTimeoutMs, harm, outage, side }) =>
         harm === wanted && electionTimeoutMs === EQUAL_TIMEOUT_MS && isSide(side)
-          ? outage.gapMicros / 1_000
+          ? outage.firstAckMicros / 1_000
           : [],
+      ),
+    );
+  const returns = (scene: Run["scene"], isSide: IsSide): Run[] =>
+    returning?.runs.filter((run) => run.scene === scene && isSide(run.side)) ?? [];
+  const lightCost = (title: string, unit: string, figure: keyof Figures): Headline =>
+    cost(title, unit, (isSide) =>
+      light?.samples.flatMap(({ contestant, figures }) =>
+        isSide(light.contestants[contestant]?.name) ? (figures[figure] ?? []) : [],
       ),
     );
   return [
     sustainedRate("puts of 256 bytes", "small"),
     sustainedRate("puts of 16 KiB", "large"),
+    sustainedRate("the same, without compaction", "uncompacted"),
     sustainedRate("linearizable gets", "gets"),
     rateRow("ranges of 100 keys", (isSide, count) => byTurns(sizes, `range-100@${count}`, isSide)),
     // The stores are close here, so only rounds by turns can tell them apart.
     cost("a lone put", " ms", (isSide) =>
       byTurns(heavy, "put-1", isSide).map((one) => percentile(one, 50) / 1_000),
     ),
-    pauseAfter("pause after a killed leader", "kill"),
-    pauseAfter("pause after a frozen leader, as on a dead machine", "stop"),
+    firstWriteAfter("writes resume after a killed leader", "kill"),
+    firstWriteAfter("writes resume after a frozen leader, as on a dead machine", "stop"),
     cost("replacing a member with a million keys", " s", (isSide) =>
       large?.samples.flatMap(({ figures, keys, title }) =>
         keys === 1_000_000 && isSide(title.startsWith("etcd") ? "etcd" : "raftkv")
@@ -83,17 +93,17 @@ function headlines({ failover, heavy, large, light, returning, sizes, sustained 
           : [],
       ),
     ),
-    cost("a returned member catches up", " s", (isSide) =>
-      returning?.runs.flatMap((run) =>
-        run.scene === HEADLINE_SCENE && isSide(run.side) ? (run.caughtUpSeconds ?? []) : [],
-      ),
+    cost("a returned member catches up on 90 MB", " s", (isSide) =>
+      returns("small", isSide).flatMap((run) => run.caughtUpSeconds ?? []),
     ),
-    cost("pause if another fails a second into that return", " ms", (isSide) =>
-      returning?.runs.flatMap((run) => (run.scene === "hasty" && isSide(run.side) ? run.pauseMs : [])),
+    cost("writes resume, if the majority needs that member", " ms", (isSide) =>
+      returns("majority", isSide).map((run) => run.pauseMs),
     ),
-    cost("an idle node's memory", " MiB", (isSide) =>
-      light?.samples.flatMap(({ contestant, figures }) =>
-        isSide(light.contestants[contestant]?.name) ? (figures.idleMemory ?? []) : [],
+    lightCost("a get from the command line", " ms", "commandMs"),
+    lightCost("an idle node's memory", " MiB", "idleMemory"),
+    cost("a node's memory under small puts", " MiB", (isSide) =>
+      sustained?.measurements.flatMap(({ servers, side, workload }) =>
+        workload === "small" && isSide(side) ? servers.peakResidentBytes / 1024 ** 2 : [],
       ),
     ),
   ];

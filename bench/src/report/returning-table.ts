@@ -1,7 +1,10 @@
 import { SCENES } from "../returning/scene.js";
 import type { Figures } from "../returning/scene.js";
 import type { SideName } from "../sides/side.js";
+import { spread } from "./format.js";
 import type { Origin } from "./results.js";
+import { median } from "./summary.js";
+import { STORES } from "./sustained-table.js";
 import type { Table } from "./tables.js";
 
 export interface Run extends Figures {
@@ -11,11 +14,9 @@ export interface Run extends Figures {
 
 /** The contents of `returning.json`. */
 export interface ReturningResults extends Origin {
+  readonly rounds: number;
   readonly runs: readonly Run[];
 }
-
-/** The README shows this scene, because its fixed rate makes the members of both stores miss the same writes. */
-export const HEADLINE_SCENE = "small";
 
 export function returningTable(runs: readonly Run[]): Table {
   return {
@@ -29,13 +30,23 @@ export function returningTable(runs: readonly Run[]): Table {
       "puts a second",
       "failed puts",
     ],
-    rows: runs.map((run) => [
-      SCENES[run.scene].title,
-      run.side === "etcd" ? "etcd" : "raftkv",
-      run.caughtUpSeconds?.toFixed(1) ?? "never",
-      ...[run.pauseMs, run.p99Ms, run.putsPerSecond, run.failed].map((figure) =>
-        Math.round(figure).toLocaleString("en-US"),
-      ),
-    ]),
+    rows: Object.entries(SCENES).flatMap(([scene, { title }]) =>
+      STORES.flatMap(([side, store]) => {
+        const rounds = runs.filter((run) => run.scene === scene && run.side === side);
+        if (rounds.length === 0) return [];
+        const caughtUp = rounds.flatMap(({ caughtUpSeconds }) => caughtUpSeconds ?? []);
+        const whole = (figure: "p99Ms" | "putsPerSecond" | "failed"): string =>
+          Math.round(median(rounds.map((run) => run[figure]))).toLocaleString("en-US");
+        return [
+          [
+            title,
+            store,
+            caughtUp.length < rounds.length ? "never" : spread(caughtUp),
+            spread(rounds.map(({ pauseMs }) => pauseMs)),
+            ...(["p99Ms", "putsPerSecond", "failed"] as const).map(whole),
+          ],
+        ];
+      }),
+    ),
   };
 }

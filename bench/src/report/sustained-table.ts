@@ -1,11 +1,12 @@
-import { mebibytes, millis, rate } from "./format.js";
+import { mebibytes, millis, rate, spread } from "./format.js";
 import type { Measurement, Origin } from "./results.js";
-import { percentile } from "./summary.js";
+import { median, percentile } from "./summary.js";
 import type { Table } from "./tables.js";
 
 export const LOAD_TITLES = {
   small: "puts of 256 bytes, 256 clients",
   large: "puts of 16 KiB, 64 clients",
+  uncompacted: "the same without compaction",
   gets: "linearizable gets, 256 clients",
 } as const;
 export type Load = keyof typeof LOAD_TITLES;
@@ -20,6 +21,7 @@ export const CONNECTION_COUNTS = [4, 16] as const;
 
 /** The contents of `sustained.json`. */
 export interface SustainedResults extends Origin {
+  readonly rounds: number;
   readonly seconds: number;
   readonly measurements: readonly (Measurement & { readonly connections: number })[];
 }
@@ -27,17 +29,24 @@ export interface SustainedResults extends Origin {
 export function sustainedTable({ measurements }: SustainedResults): Table {
   const rows = Object.entries(LOAD_TITLES).flatMap(([load, title]) =>
     STORES.flatMap(([name, store]) =>
-      measurements
-        .filter(({ side, workload }) => side === name && workload === load)
-        .map((one) => [
-          title,
-          store,
-          String(one.connections),
-          rate(one.perSecond),
-          millis(percentile(one, 99)),
-          rate((one.servers.cpuSeconds * 1e6) / one.operations),
-          mebibytes(one.servers.peakResidentBytes),
-        ]),
+      CONNECTION_COUNTS.flatMap((count) => {
+        const rounds = measurements.filter(
+          ({ connections, side, workload }) => side === name && workload === load && connections === count,
+        );
+        if (rounds.length === 0) return [];
+        const over = (figure: (one: Measurement) => number): number => median(rounds.map(figure));
+        return [
+          [
+            title,
+            store,
+            String(count),
+            spread(rounds.map(({ perSecond }) => perSecond)),
+            millis(over((one) => percentile(one, 99))),
+            rate(over(({ operations, servers }) => (servers.cpuSeconds * 1e6) / operations)),
+            mebibytes(over(({ servers }) => servers.peakResidentBytes)),
+          ],
+        ];
+      }),
     ),
   );
   const head = [

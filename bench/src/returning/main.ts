@@ -1,4 +1,5 @@
 // `npm run bench returning`: measures how soon a member is back under a steady load.
+import { option } from "@raftkv/kit";
 import type { Values } from "@raftkv/kit";
 import { DIRECTORY, EXIT_FAILED, OUT, runCommand, someOf } from "../command.js";
 import { describeThisRun } from "../machine.js";
@@ -7,22 +8,31 @@ import { saveResults } from "../report/files.js";
 import { plainTable } from "../report/plain.js";
 import { returningTable } from "../report/returning-table.js";
 import type { Run } from "../report/returning-table.js";
-import { installedSides, withSide } from "../running.js";
+import { inTurns, installedSides, withSide } from "../running.js";
 import { SIDES } from "../sides/index.js";
 import { SCENES, playScene } from "./scene.js";
+import type { Scene } from "./scene.js";
 
 const OPTIONS = {
   only: someOf("the scenes", Object.keys(SCENES) as (keyof typeof SCENES)[]),
+  rounds: option.integer("rounds of the scenes that the README shows", 3, 1, 100),
   peers: someOf("the other side", ["etcd"]),
   directory: DIRECTORY,
   outDirectory: OUT,
 };
 
 async function main(options: Values<typeof OPTIONS>, signal: AbortSignal): Promise<number> {
-  const { directory, only, outDirectory, peers } = options;
+  const { directory, only, outDirectory, peers, rounds } = options;
   const sides = await installedSides([SIDES.grpc, ...peers.map((name) => SIDES[name])]);
   const origin = describeThisRun();
-  const scenes = only.map((name) => ({ name, ...SCENES[name] }));
+  const scenes = only.flatMap((name) => {
+    const scene: Scene = SCENES[name];
+    return Array.from({ length: scene.isHeadline === true ? rounds : 1 }, (_, round) => ({
+      name,
+      round,
+      ...scene,
+    }));
+  });
   const progress = new Progress(sides.length * scenes.reduce((seconds, { at }) => seconds + at.end, 0));
   const runs: Run[] = [];
   const onSecond = (second: number): void => {
@@ -31,7 +41,7 @@ async function main(options: Values<typeof OPTIONS>, signal: AbortSignal): Promi
   };
   try {
     for (const scene of scenes)
-      for (const side of sides) {
+      for (const side of inTurns(sides, scene.round)) {
         progress.begin(`${side.title}: ${scene.title}`);
         const start = {
           directory,
@@ -49,7 +59,7 @@ async function main(options: Values<typeof OPTIONS>, signal: AbortSignal): Promi
     progress.stop();
   }
   const versions = sides.map((side) => ({ title: side.title, version: side.version() }));
-  const path = await saveResults(outDirectory, "returning", { ...origin, sides: versions, runs });
+  const path = await saveResults(outDirectory, "returning", { ...origin, rounds, sides: versions, runs });
   process.stdout.write(`${plainTable(returningTable(runs))}\n${path} has the puts over time.\n`);
   // etcd copies all of its stored keys, which can outlast that scene. This is a figure, and no failure of the run.
   const isBack = ({ caughtUpSeconds, scene, side }: Run): boolean =>

@@ -19,6 +19,8 @@ export interface Scene {
   /** The seconds at which a follower dies and returns, a second member dies, and the run ends. */
   readonly at: Readonly<Record<"kill" | "start" | "secondKill" | "end", number>>;
   readonly second: "leader" | "follower";
+  /** The README shows this scene, so it is played in every round. Other scenes are played once. */
+  readonly isHeadline?: boolean;
 }
 
 export const SCENES = {
@@ -26,29 +28,31 @@ export const SCENES = {
     title: "3,000 puts of 1 KiB a second, away for 30 s",
     load: { clients: 256, keys: 100_000, ratePerSecond: 3_000, valueBytes: 1_024 },
     historySeconds: 3_600,
-    at: { kill: 5, start: 35, secondKill: 55, end: 70 },
+    at: { kill: 3, start: 33, secondKill: 43, end: 46 },
     second: "follower",
+    isHeadline: true,
   },
-  hasty: {
-    title: "the same, with the second kill 1 s after the start",
+  majority: {
+    title: "the same, with the second kill at the start",
     load: { clients: 256, keys: 100_000, ratePerSecond: 3_000, valueBytes: 1_024 },
     historySeconds: 3_600,
-    at: { kill: 5, start: 35, secondKill: 36, end: 45 },
+    at: { kill: 3, start: 33, secondKill: 33, end: 42 },
     second: "follower",
+    isHeadline: true,
   },
   stored: {
     title: "the first load, with a million keys stored",
     load: { clients: 256, keys: 100_000, ratePerSecond: 3_000, valueBytes: 1_024 },
     historySeconds: 3_600,
     storedKeys: 1_000_000,
-    at: { kill: 5, start: 35, secondKill: 85, end: 100 },
+    at: { kill: 5, start: 35, secondKill: 70, end: 75 },
     second: "follower",
   },
   large: {
     title: "1,000 puts of 16 KiB a second, away for 30 s",
     load: { clients: 64, keys: 20_000, ratePerSecond: 1_000, valueBytes: 16_384 },
     historySeconds: 30,
-    at: { kill: 30, start: 60, secondKill: 150, end: 200 },
+    at: { kill: 30, start: 60, secondKill: 100, end: 110 },
     second: "leader",
   },
   flood: {
@@ -95,15 +99,15 @@ export async function playScene(
         await delay(Math.max(0, beganMs + 1_000 * now - performance.now()), null, { signal });
         onSecond(now);
         if (now === at.kill) running.signal(away, "SIGKILL");
-        if (now === at.start) {
-          caughtUp = secondsToCatchUp(running, { away, survivor, signal, limitSeconds: at.end - now });
-          await running.restart(away);
-        }
         if (now === at.secondKill) {
           if ((await running.leader()) !== leader)
             throw new SideError("the leader changed before the second kill");
           running.signal(doomed, "SIGKILL");
           loaders.control({ mark: Math.round(epochMicros()) });
+        }
+        if (now === at.start) {
+          caughtUp = secondsToCatchUp(running, { away, survivor, signal, limitSeconds: at.end - now });
+          await running.restart(away);
         }
       }
       return caughtUp;
