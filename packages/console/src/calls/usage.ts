@@ -5,6 +5,7 @@ import { clientsOf, conditionOf, holdersOf, withFullestUse } from "@raftkv/node"
 import { holdersTogether, loadBetween } from "@raftkv/protocol";
 import type { ClientLoads, WireUsage } from "@raftkv/protocol";
 import { defineCall } from "../call.js";
+import { Refusal } from "../replies.js";
 
 /** A person is waiting, so the sample is smaller than that of `raftkv kv usage`. */
 const SAMPLE_BYTES = 8 * 1024 * 1024;
@@ -65,7 +66,8 @@ const holders = defineCall({
   takes: {},
   async run(user) {
     user.admit("root");
-    await conditionOf(user.service).whenReplayed();
+    const refusal = await conditionOf(user.service).whenReplayed();
+    if (refusal !== null) throw Refusal.of(refusal);
     const answers = await holdersOf(user.service);
     const rows = answers.flatMap(({ answer }) => answer?.holders ?? []);
     const quotas = (user.service.data()?.machine.sharing.quotas() ?? []).map((quota) => ({

@@ -1,3 +1,4 @@
+import { randomBytes } from "node:crypto";
 import { expect } from "chai";
 import type { GrpcClient } from "@raftkv/etcd";
 import { until } from "@raftkv/kit";
@@ -75,6 +76,74 @@ describe("etcd's Status at a member that has just restarted (S3)", () => {
       expect(status).to.match(/^14: .*has not caught up/);
       expect(save.status).to.equal(503);
       expect(save.text).to.include("has not caught up");
+    }));
+
+  it("fails at once, as a serializable save does, while only a leader could begin the replay", () =>
+    simulate({}, async (cluster) => {
+      const { Maintenance } = etcdOf(cluster);
+      const { revision } = await (await cluster.connect()).put("k", "v");
+      await cluster.settled();
+      for (const name of cluster.names) cluster.kill(name);
+      cluster.launch("n1");
+      await until("n1 listens", () => cluster.running.includes("n1"));
+      const status = () => simulatedClient(cluster, "n1").call(Maintenance.Status, {});
+      const save = () => cluster.page("n1", "/v1/snapshot?consistency=serializable");
+      expect(await failureOf(status())).to.equal("14: etcdserver: no leader");
+      expect(await save()).to.include({ status: 503 });
+      expect((await save()).text).to.include("raftkv recover");
+
+      // Once it has replayed, it needs no leader for either.
+      await cluster.start("n2");
+      await cluster.leader();
+      expect((await status()).header?.revision).to.equal(revision);
+      cluster.kill("n2");
+      await until("n1 has no leader", async () => (await cluster.status("n1")).leader === null);
+      expect((await status()).header?.revision).to.equal(revision);
+      expect(await save()).to.include({ status: 200 });
+    }));
+
+  it("shows no older revision while the member waits for a snapshot", () =>
+    simulate(
+      {
+        settings: {
+          checkpointEntries: 20,
+          logKeepEntries: 5,
+          logKeepBytes: 1,
+          snapshotBytesPerSecond: "64KiB",
+        },
+      },
+      async (cluster, { name }) => {
+        const [follower = ""] = cluster.others(name);
+        const client = await cluster.connect();
+        const { revision } = await client.put("k", "v");
+        await cluster.settled();
+        cluster.kill(follower);
+        for (let at = 0; at < 100; at += 1) await client.put(`missed/${at}`, randomBytes(16_384));
+        await pause(120_000);
+        // A new leader does not know how far the follower's log matches, so it cannot begin the replay.
+        await cluster.stop(name);
+        await cluster.start(name);
+        cluster.launch(follower);
+        await until("a snapshot comes", async () =>
+          (await cluster.page(follower, "/ready")).text.includes("receiving a snapshot"),
+        );
+        expect((await cluster.status(follower)).revision).to.be.below(revision);
+        const status = simulatedClient(cluster, follower).call(etcdOf(cluster).Maintenance.Status, {});
+        expect(await failureOf(status)).to.match(/^14: .*has not caught up/);
+      },
+    ));
+
+  it("answers without a leader after a clean stop, which leaves nothing to replay", () =>
+    simulate({}, async (cluster, { name }) => {
+      const [follower = "", other = ""] = cluster.others(name);
+      const { revision } = await (await cluster.connect()).put("k", "v");
+      await cluster.settled();
+      await cluster.stop(follower);
+      for (const rest of [name, other]) cluster.kill(rest);
+      cluster.launch(follower);
+      await until("it listens", () => cluster.running.includes(follower));
+      const status = await simulatedClient(cluster, follower).call(etcdOf(cluster).Maintenance.Status, {});
+      expect([status.header?.revision, status.leader]).to.deep.equal([revision, 0]);
     }));
 });
 

@@ -83,5 +83,11 @@ export const NOT_SHOWN: RequestRefusal = {
 /** Refuses a read after a restart, when the store is back at its checkpoint and may lack writes that it has shown (S3). */
 export const NOT_REPLAYED = unavailable("this node has not caught up with its leader since it started");
 
+/** The log does not record which entries are committed, so only a leader can begin the replay (S3). */
+export const CANNOT_REPLAY = unavailable(
+  "this node has restarted, and needs a leader to apply its latest writes again: " +
+    "start the other members, or run `raftkv recover` if they are gone for good",
+);
+
 /** The write was not appended, so the client can retry on another node at once (C4). */
 export const STOPPING: RequestRefusal = unavailable("this node stops");

@@ -4,7 +4,7 @@ import { clearTimeout, delay, performance, setTimeout } from "@raftkv/base/timer
 import { CONDITIONS } from "../base/conditions.js";
 import type { Calls, Condition, ConditionName } from "../base/conditions.js";
 import { lagText } from "../base/lag.js";
-import { NOT_REPLAYED, unavailable } from "../base/refusals.js";
+import { CANNOT_REPLAY, NOT_REPLAYED, unavailable } from "../base/refusals.js";
 import type { RequestRefusal } from "../base/refusals.js";
 import type { Group } from "../group/group.js";
 import { WITHOUT_MAJORITY } from "../group/members/automatic-changes.js";
@@ -123,12 +123,13 @@ export class NodeCondition {
     return reason === null ? condition : { name: "unreached", reason };
   }
 
-  /** Waits until a restarted node has applied its own log again. Returns a refusal if that takes too long (S3). */
+  /** Waits until a restarted node has applied its own log again. Returns a refusal if it cannot do so in time (S3). */
   async whenReplayed(): Promise<RequestRefusal | null> {
     const { options, serving } = this.#facts;
     const endMs = performance.now() + options.requestTimeoutMs;
     // A node that has given up waiting for a leader replays its log after "starting".
-    while (this.calls === "later" || (this.calls === "all" && serving()?.group.isReplaying === true)) {
+    while (this.calls === "later" || (this.calls === "all" && serving()?.group.isReplayDue === true)) {
+      if (this.calls === "all" && serving()?.group.leader === null) return CANNOT_REPLAY;
       if (performance.now() >= endMs) return this.calls === "later" ? unavailable(this.whyNot) : NOT_REPLAYED;
       await delay(POLL_MS);
     }
@@ -150,7 +151,9 @@ export class NodeCondition {
 
   /** Ends the start for good, so that a node which loses its leader later is "behind", and not "starting" again. */
   #endStartIfOver(group: Group): void {
-    this.#hasStarted ||= this.#hasGivenUp || (group.leader !== null && !group.isReplaying);
+    this.#hasStarted ||=
+      this.#hasGivenUp ||
+      (group.leader !== null && (!group.isReplayDue || group.data?.snapshots.awaitsLeader === true));
   }
 
   #asMember(group: Group): Condition {

@@ -98,6 +98,14 @@ export const AVAILABILITY_MUTANTS: readonly Mutant[] = [
   },
   {
     rule: "S3",
+    says: "a restarted member without a leader answers from its checkpoint",
+    file: "node/src/service/node-condition.ts",
+    original: "return CANNOT_REPLAY",
+    replacement: "return (void CANNOT_REPLAY, null)",
+    tests: ["packages/etcd/test/services/starting.sim.test.ts"],
+  },
+  {
+    rule: "S3",
     says: "a call that has waited in vain for the replay is answered from the checkpoint",
     file: "node/src/service/node-condition.ts",
     original: "unavailable(this.whyNot) : NOT_REPLAYED",
