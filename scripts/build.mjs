@@ -11,6 +11,7 @@ export const BUNDLE = join("packages", "cli", "dist", "bundle");
 export const CLIENT_BUNDLE = join("packages", "client", "dist", "bundle");
 /** The client's entry points that are in its bundle. */
 export const CLIENT_ENTRIES = ["index.js", "adapters.js", "internal.js"];
+export const SERVER_BUNDLE = join("packages", "server", "dist", "bundle");
 export const BUNDLER = join("scripts", "bundle.mjs");
 export const PAGE_SOURCES = join("packages", "console", "page");
 export const PAGE = join("packages", "console", "dist", "page.json");

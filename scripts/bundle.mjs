@@ -1,5 +1,5 @@
 // Bundles the compiled command into a few CommonJS files, which packages/cli/bin loads (decision 0007).
-// It also bundles the client and the console's page. The build runs this file in the root of the checkout.
+// It also bundles the client, the server for programs, and the console's page. The build runs this file in the root of the checkout.
 import { existsSync, mkdirSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { basename, dirname, join, relative, resolve, sep } from "node:path";
@@ -11,6 +11,7 @@ import {
   CLIENT_ENTRIES,
   PAGE,
   PAGE_SOURCES,
+  SERVER_BUNDLE,
   pageFiles,
   setupFiles,
 } from "./build.mjs";
@@ -34,13 +35,26 @@ const OUR_MODULE = /\/packages\/[^/]+\/dist\//;
 const LIBRARY_FOLDER = /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/;
 
 /** Makes `import.meta.url` the URL of the unbundled module, so that workers and package.json are found as usual. */
-const keepModuleUrls = {
+const keepModuleUrls = (codeOfUrl) => ({
   name: "keep-module-urls",
   transform: {
     filter: { code: "import.meta.url" },
-    handler(code, id) {
-      const path = JSON.stringify(shownPath(id));
-      return { code: code.replaceAll("import.meta.url", `__moduleUrl(${path})`), map: null };
+    handler: (code, id) => ({ code: code.replaceAll("import.meta.url", codeOfUrl(id)), map: null }),
+  },
+});
+const COMMAND_URLS = keepModuleUrls((id) => `__moduleUrl(${JSON.stringify(shownPath(id))})`);
+const fromServerBundle = (id) => relative(SERVER_BUNDLE, id).replaceAll(sep, "/");
+const SERVER_URLS = keepModuleUrls(
+  (id) => `new URL(${JSON.stringify(fromServerBundle(id))}, import.meta.url).href`,
+);
+
+/** A module's imports run before its own code, so this one must stay a module to fail before LevelDB does. */
+const checkPlatformFirst = {
+  name: "check-platform-first",
+  resolveId: {
+    filter: { id: /^@raftkv\/node\/internal\/platform$/ },
+    async handler(name, importer) {
+      return { id: fromServerBundle((await this.resolve(name, importer)).id), external: true };
     },
   },
 };
@@ -104,7 +118,7 @@ async function chunksOf(name, input, roots, plugins) {
     external: EXTERNAL,
     // This library's main file hides its imports in a UMD wrapper.
     resolve: { alias: { "jsonc-parser": "jsonc-parser/lib/esm/main.js" } },
-    plugins: [...plugins, keepModuleUrls, deferLayoutLibraries],
+    plugins: [...plugins, COMMAND_URLS, deferLayoutLibraries],
     // An unused module of ours is dropped even if a package's index.js exports it. Only the roots are kept regardless.
     treeshake: {
       moduleSideEffects: (id) => (!OUR_MODULE.test(id) ? undefined : roots.includes(id)),
@@ -191,17 +205,20 @@ function replaceFiles(folder, files) {
   for (const name of readdirSync(folder)) if (!files.has(name)) rmSync(join(folder, name));
 }
 
-/** Writes the client as ES modules that share one chunk. A program may bundle them again, so they stay plain. */
-async function bundleClient() {
+/** Writes entry points as ES modules that share one chunk. A program may bundle the client again, so they stay plain. */
+async function bundleForPrograms(folder, entries, options) {
+  const input = entries.map((name) => join(folder, "..", name));
+  if (!existsSync(input[0])) return;
   const build = await rolldown({
-    input: CLIENT_ENTRIES.map((name) => join(CLIENT_BUNDLE, "..", name)),
+    ...options,
+    input,
     platform: "node",
-    external: ["ws", "croner"],
+    makeAbsoluteExternalsRelative: false,
     treeshake: { moduleSideEffects: (id) => !OUR_MODULE.test(id) && undefined },
     checks: { bundlerTimings: false },
   });
   const { output } = await build.generate({
-    dir: CLIENT_BUNDLE,
+    dir: folder,
     format: "esm",
     chunkFileNames: "[name].shared.js",
     polyfillRequire: false,
@@ -217,12 +234,18 @@ async function bundleClient() {
   await build.close();
   const files = output.map(({ code, fileName, source }) => [fileName, code ?? source]);
   replaceFiles(
-    CLIENT_BUNDLE,
+    folder,
     new Map([...files, ["LICENSES.txt", licenseNotices(output.filter(({ type }) => type === "chunk"))]]),
   );
 }
 
-if (existsSync(join(CLIENT_BUNDLE, "../index.js"))) await bundleClient();
+await Promise.all([
+  bundleForPrograms(CLIENT_BUNDLE, CLIENT_ENTRIES, { external: ["ws", "croner"] }),
+  bundleForPrograms(SERVER_BUNDLE, ["node.js", "testing.js"], {
+    external: ["ws", "croner", "level", "minio", "pino", "prom-client"],
+    plugins: [checkPlatformFirst, SERVER_URLS],
+  }),
+]);
 if (pageFiles().length > 0) await bundlePage();
 const chunks = (
   await Promise.all([

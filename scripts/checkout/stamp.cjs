@@ -42,7 +42,7 @@ function stamp(given) {
     "node_modules/.package-lock.json",
     ...inPackages("dist/index.js"),
   ];
-  return `${given} ${stampOf(["packages/cli/dist/bundle", "packages/client/dist/bundle", "packages/console/dist/page.json", ...loaded])}`;
+  return `${given} ${stampOf([...inPackages("dist/bundle", "dist/page.json"), ...loaded])}`;
 }
 
 const isBundled = (given = inputs()) => existsSync(STAMP) && readFileSync(STAMP, "utf8") === stamp(given);

@@ -72,4 +72,22 @@ describe("the package raftkv, laid out", () => {
       const stack = await step([process.execPath, ...args], { cwd: folder });
       expect(stack).to.match(/^RaftKvError: .*tiemoutMs[^]*packages\/client\/dist\/connect\.js:\d+/);
     }));
+
+  it("runs a test's cluster from one bundle, which finds the console's page and the version", () =>
+    inTemporaryFolder(async (folder) => {
+      layOut(".", folder);
+      symlinkSync(resolve("node_modules"), join(folder, "node_modules"));
+      for (const name of ["node", "etcd", "store"]) rmSync(join(folder, "packages", name, "dist/index.js"));
+      const program = `import { startNode } from "raftkv/node"; import * as testing from "raftkv/testing";
+        const cluster = await testing.startTestCluster({ nodes: 1 });
+        const get = (path) => fetch(\`http://\${cluster.endpoints[0]}\${path}\`, { headers: { accept: "text/html" } });
+        const [page, { version }] = [await (await get("/")).text(), await (await get("/v1/status")).json()];
+        console.log(startNode === testing.startNode, page.includes("page.js"), version);
+        await cluster.close();`;
+      const printed = await step([process.execPath, "--input-type=module", "--eval", program], {
+        cwd: folder,
+      });
+      const { version } = JSON.parse(readFileSync("package.json", "utf8"));
+      expect(printed.trim()).to.equal(`true true ${version}`);
+    }));
 });

@@ -1,7 +1,7 @@
 // `npm run pack -- DIR` writes the tarball of `raftkv`, and that of the client alone.
 import { cpSync, existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
-import { BUNDLE, CLIENT_BUNDLE, PAGE, PAGE_SOURCES } from "../build.mjs";
+import { BUNDLE, CLIENT_BUNDLE, PAGE, PAGE_SOURCES, SERVER_BUNDLE } from "../build.mjs";
 import { withLock } from "../checkout/lock.mjs";
 import { makeReady } from "../checkout/ready.mjs";
 import { manifestOf } from "../install.mjs";
@@ -47,7 +47,7 @@ function writeManifest(folder, manifest) {
 
 /** Lays out the package `raftkv` in the folder `to`, from the compiled checkout in `root`. */
 export function layOut(root, to) {
-  const built = existsSync(join(root, PAGE_SOURCES)) ? [PAGE, CLIENT_BUNDLE] : [];
+  const built = existsSync(join(root, PAGE_SOURCES)) ? [PAGE, CLIENT_BUNDLE, SERVER_BUNDLE] : [];
   const others = [BUNDLE, ...built, ...MANUAL, "LICENSE"].map((path) => join(root, path));
   for (const file of [...filesOf(partsIn(root)), ...others])
     cpSync(file, join(to, relative(root, file)), { recursive: true });

@@ -111,8 +111,8 @@ describe("the root's package.json", () => {
       "./adapters": bundled(entry("@raftkv/client", "./adapters")),
       "./embed": entry("@raftkv/cli", "./embed"),
       "./http": entry("@raftkv/http", "."),
-      "./node": entry("@raftkv/server", "."),
-      "./testing": entry("@raftkv/server", "./testing"),
+      "./node": bundled(entry("@raftkv/server", ".")),
+      "./testing": bundled(entry("@raftkv/server", "./testing")),
       "./package.json": "./package.json",
     });
   });
