@@ -36,7 +36,7 @@ export const SCENES = {
     title: "the same, with the second kill at the start",
     load: { clients: 256, keys: 100_000, ratePerSecond: 3_000, valueBytes: 1_024 },
     historySeconds: 3_600,
-    at: { kill: 3, start: 33, secondKill: 33, end: 42 },
+    at: { kill: 3, start: 33, secondKill: 33, end: 45 },
     second: "follower",
     isHeadline: true,
   },

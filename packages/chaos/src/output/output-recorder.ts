@@ -7,7 +7,7 @@ import { keepLast } from "../report/timeline.js";
 import type { Stage } from "../run/stage.js";
 import { Tap } from "./tap.js";
 
-/** This is far above what a daemon keeps waiting for a slow reader, so a daemon cannot hold up the next run. */
+/** This is far above what an ordinary daemon keeps waiting for a slow reader, so only a flood holds up the next run. */
 const BACKLOG_BYTES_MAX = 8 * 1024 * 1024;
 
 /** The recording of one run. */
