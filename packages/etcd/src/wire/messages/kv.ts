@@ -121,10 +121,8 @@ export const TxnResponse: MessageType<TxnResponse> = message({
 });
 
 export const CompactionRequest = message({ revision: int64(1), physical: bool(2) });
-export type CompactionRequest = Of<typeof CompactionRequest>;
 
 export const CompactionResponse = message({ header: nested(1, ResponseHeader) });
-export type CompactionResponse = Of<typeof CompactionResponse>;
 
 export const RangeStreamResponse = message({ range_response: nested(1, RangeResponse) });
 export type RangeStreamResponse = Of<typeof RangeStreamResponse>;

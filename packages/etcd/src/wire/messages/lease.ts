@@ -4,7 +4,6 @@ import type { Of } from "../schema.js";
 import { ResponseHeader } from "./common.js";
 
 export const LeaseGrantRequest = message({ TTL: int64(1), ID: signedId(2) });
-export type LeaseGrantRequest = Of<typeof LeaseGrantRequest>;
 
 export const LeaseGrantResponse = message({
   header: nested(1, ResponseHeader),
@@ -12,13 +11,10 @@ export const LeaseGrantResponse = message({
   TTL: int64(3),
   error: string(4),
 });
-export type LeaseGrantResponse = Of<typeof LeaseGrantResponse>;
 
 export const LeaseRevokeRequest = message({ ID: signedId(1) });
-export type LeaseRevokeRequest = Of<typeof LeaseRevokeRequest>;
 
 export const LeaseRevokeResponse = message({ header: nested(1, ResponseHeader) });
-export type LeaseRevokeResponse = Of<typeof LeaseRevokeResponse>;
 
 export const LeaseKeepAliveRequest = message({ ID: signedId(1) });
 export type LeaseKeepAliveRequest = Of<typeof LeaseKeepAliveRequest>;
@@ -45,13 +41,11 @@ export type LeaseTimeToLiveResponse = Of<typeof LeaseTimeToLiveResponse>;
 export const LeaseLeasesRequest = message({});
 
 export const LeaseStatus = message({ ID: signedId(1) });
-export type LeaseStatus = Of<typeof LeaseStatus>;
 
 export const LeaseLeasesResponse = message({
   header: nested(1, ResponseHeader),
   leases: list(nested(2, LeaseStatus)),
 });
-export type LeaseLeasesResponse = Of<typeof LeaseLeasesResponse>;
 
 export const Lease = service("etcdserverpb.Lease", {
   LeaseGrant: unary(LeaseGrantRequest, LeaseGrantResponse, "lease/grant"),

@@ -24,7 +24,6 @@ export const DOWNGRADE_ACTION = { VALIDATE: 0, ENABLE: 1, CANCEL: 2 } as const;
 export const HashRequest = message({});
 
 export const HashKVRequest = message({ revision: int64(1) });
-export type HashKVRequest = Of<typeof HashKVRequest>;
 
 export const HashKVResponse = message({
   header: nested(1, ResponseHeader),
@@ -35,7 +34,6 @@ export const HashKVResponse = message({
 export type HashKVResponse = Of<typeof HashKVResponse>;
 
 export const HashResponse = message({ header: nested(1, ResponseHeader), hash: uint32(2) });
-export type HashResponse = Of<typeof HashResponse>;
 
 export const SnapshotRequest = message({});
 
@@ -50,13 +48,10 @@ export type SnapshotResponse = Of<typeof SnapshotResponse>;
 export const DefragmentRequest = message({});
 
 export const DefragmentResponse = message({ header: nested(1, ResponseHeader) });
-export type DefragmentResponse = Of<typeof DefragmentResponse>;
 
 export const MoveLeaderRequest = message({ targetID: unsignedId(1) });
-export type MoveLeaderRequest = Of<typeof MoveLeaderRequest>;
 
 export const MoveLeaderResponse = message({ header: nested(1, ResponseHeader) });
-export type MoveLeaderResponse = Of<typeof MoveLeaderResponse>;
 
 export const AlarmRequest = message({
   action: enumOf(1, ALARM_ACTION),
@@ -72,18 +67,14 @@ export const AlarmResponse = message({
   header: nested(1, ResponseHeader),
   alarms: list(nested(2, AlarmMember)),
 });
-export type AlarmResponse = Of<typeof AlarmResponse>;
 
 export const DowngradeRequest = message({ action: enumOf(1, DOWNGRADE_ACTION), version: string(2) });
-export type DowngradeRequest = Of<typeof DowngradeRequest>;
 
 export const DowngradeResponse = message({ header: nested(1, ResponseHeader), version: string(2) });
-export type DowngradeResponse = Of<typeof DowngradeResponse>;
 
 export const StatusRequest = message({});
 
 export const DowngradeInfo = message({ enabled: bool(1), targetVersion: string(2) });
-export type DowngradeInfo = Of<typeof DowngradeInfo>;
 
 export const StatusResponse = message({
   header: nested(1, ResponseHeader),

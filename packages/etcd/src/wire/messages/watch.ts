@@ -27,7 +27,6 @@ export const WatchCreateRequest = message({
 export type WatchCreateRequest = Of<typeof WatchCreateRequest>;
 
 export const WatchCancelRequest = message({ watch_id: signedId(1) });
-export type WatchCancelRequest = Of<typeof WatchCancelRequest>;
 
 export const WatchProgressRequest = message({});
 
