@@ -1,41 +1,9 @@
 import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
 import { nameOf } from "../bytes/bytes.js";
-import type { RefusalCode, Refused } from "./result.js";
+import { REFUSAL_CODES } from "./result.js";
+import type { Refused } from "./result.js";
 
-/** In a checkpoint, a code is encoded as its position in this list, starting at 0. */
-const CODES = [
-  "LEASE_NOT_FOUND",
-  "SESSION_EXPIRED",
-  "OUT_OF_ORDER",
-  "OUTCOME_UNKNOWN",
-  "CATALOG_VERSION_CONFLICT",
-  "COMPACTED",
-  "FUTURE_REVISION",
-  "OVERLOADED",
-  "TOO_LARGE",
-  "INVALID_ARGUMENT",
-  "WRONG_ROUTE",
-  "PREDECESSOR_FAILED",
-  "APPEND_CONDITION",
-  "STREAM_NOT_FOUND",
-  "STREAM_EXISTS",
-  "STREAM_DELETING",
-  "NOT_A_NUMBER",
-  "COUNTER_OVERFLOW",
-  "LEASE_EXISTS",
-  "KEY_NOT_FOUND",
-  "RESERVED_KEY",
-  "UNAUTHENTICATED",
-  "PERMISSION_DENIED",
-  "USER_NOT_FOUND",
-  "USER_EXISTS",
-  "ROLE_NOT_FOUND",
-  "ROLE_EXISTS",
-  "NOT_GRANTED",
-  "ROOT_NEEDED",
-  "QUOTA_EXCEEDED",
-] as const satisfies readonly RefusalCode[];
 /** Added to the code of a refusal that names a stream. */
 const WITH_STREAM = 0x80;
 /** Added to the code of a refusal that names a key. */
@@ -43,7 +11,9 @@ const WITH_KEY = 0x40;
 
 export function writeRefusal(writer: ByteWriter, { code, facts, key, stream }: Refused): void {
   writer.byte(
-    CODES.indexOf(code) + (stream === undefined ? 0 : WITH_STREAM) + (key === undefined ? 0 : WITH_KEY),
+    REFUSAL_CODES.indexOf(code) +
+      (stream === undefined ? 0 : WITH_STREAM) +
+      (key === undefined ? 0 : WITH_KEY),
   );
   writer.varint(Object.keys(facts).length);
   for (const [name, value] of Object.entries(facts)) {
@@ -58,8 +28,9 @@ export function writeRefusal(writer: ByteWriter, { code, facts, key, stream }: R
 
 export function readRefusal(reader: ByteReader): Refused {
   const number = reader.byte();
-  const code = CODES[number % WITH_KEY];
-  if (code === undefined) reader.fail(`refusal ${number} is not in the range 0 to ${CODES.length - 1}`);
+  const code = REFUSAL_CODES[number % WITH_KEY];
+  if (code === undefined)
+    reader.fail(`refusal ${number} is not in the range 0 to ${REFUSAL_CODES.length - 1}`);
   const facts: [string, number][] = [];
   for (let left = reader.varint(); left > 0; left--) facts.push([nameOf(reader.blob()), reader.varint()]);
   const copy = (): Uint8Array => Uint8Array.from(reader.blob());

@@ -86,46 +86,49 @@ export type OpResult =
   | ({ readonly kind: "append" } & Appended)
   | ({ readonly kind: "txn" } & TxnOutcome);
 
-export type RefusalCode =
-  | "LEASE_NOT_FOUND"
-  | "SESSION_EXPIRED"
+/** In a checkpoint, a code is encoded as its position in this list, starting at 0. */
+export const REFUSAL_CODES = [
+  "LEASE_NOT_FOUND",
+  "SESSION_EXPIRED",
   /** The command's predecessor has not been applied yet. Not recorded in the session. */
-  | "OUT_OF_ORDER"
-  /** The command's predecessor was refused. Recorded in the session, so that no delayed duplicate is executed. */
-  | "PREDECESSOR_FAILED"
+  "OUT_OF_ORDER",
   /** The result was discarded after the client acknowledged it. */
-  | "OUTCOME_UNKNOWN"
-  | "CATALOG_VERSION_CONFLICT"
-  | "COMPACTED"
-  | "FUTURE_REVISION"
+  "OUTCOME_UNKNOWN",
+  "CATALOG_VERSION_CONFLICT",
+  "COMPACTED",
+  "FUTURE_REVISION",
   /** There are too many sessions, leases or unacknowledged results. Not recorded in the session. */
-  | "OVERLOADED"
+  "OVERLOADED",
   /** The command touches more keys or returns more bytes than the settings allow. */
-  | "TOO_LARGE"
-  | "INVALID_ARGUMENT"
-  | "WRONG_ROUTE"
-  | "APPEND_CONDITION"
-  | "STREAM_NOT_FOUND"
-  | "STREAM_EXISTS"
-  | "STREAM_DELETING"
-  | "NOT_A_NUMBER"
-  | "COUNTER_OVERFLOW"
-  | "LEASE_EXISTS"
-  | "KEY_NOT_FOUND"
-  /** The entry has no user or an unknown user number. Not recorded in the session. */
-  | "UNAUTHENTICATED"
-  /** The only item in `facts` names the missing permission. */
-  | "PERMISSION_DENIED"
-  | "USER_NOT_FOUND"
-  | "USER_EXISTS"
-  | "ROLE_NOT_FOUND"
-  | "ROLE_EXISTS"
-  | "NOT_GRANTED"
-  | "ROOT_NEEDED"
-  /** `facts` has the limit under its name, and then `used`. `key` is the user's name or the prefix. */
-  | "QUOTA_EXCEEDED"
+  "TOO_LARGE",
+  "INVALID_ARGUMENT",
+  "WRONG_ROUTE",
+  /** The command's predecessor was refused. Recorded in the session, so that no delayed duplicate is executed. */
+  "PREDECESSOR_FAILED",
+  "APPEND_CONDITION",
+  "STREAM_NOT_FOUND",
+  "STREAM_EXISTS",
+  "STREAM_DELETING",
+  "NOT_A_NUMBER",
+  "COUNTER_OVERFLOW",
+  "LEASE_EXISTS",
+  "KEY_NOT_FOUND",
   /** The key belongs to a stream. If `facts.occupied` is set, a new stream's range already holds ordinary keys. */
-  | "RESERVED_KEY";
+  "RESERVED_KEY",
+  /** The entry has no user or an unknown user number. Not recorded in the session. */
+  "UNAUTHENTICATED",
+  /** The only item in `facts` names the missing permission. */
+  "PERMISSION_DENIED",
+  "USER_NOT_FOUND",
+  "USER_EXISTS",
+  "ROLE_NOT_FOUND",
+  "ROLE_EXISTS",
+  "NOT_GRANTED",
+  "ROOT_NEEDED",
+  /** `facts` has the limit under its name, and then `used`. `key` is the user's name or the prefix. */
+  "QUOTA_EXCEEDED",
+] as const;
+export type RefusalCode = (typeof REFUSAL_CODES)[number];
 
 /** A command that was refused and had no effect. `facts` has details, such as the limit that was exceeded. */
 export interface Refused {
