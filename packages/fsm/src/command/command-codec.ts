@@ -22,18 +22,9 @@ import {
   demandKnownFormat,
 } from "./log-format.js";
 import { readUndo, writeUndo } from "./undo-codec.js";
-import {
-  readDelete,
-  readIncrement,
-  readPut,
-  readTxn,
-  writeDelete,
-  writeIncrement,
-  writePut,
-  writeTxn,
-} from "./operation-codec.js";
+import { readDelete, readIncrement, readPut, readTxn, writeOp } from "./operation-codec.js";
 import { readRoute, writeRoute } from "./route-codec.js";
-import { readAppend, readStreamChange, writeAppend, writeStreamChange } from "./stream-codec.js";
+import { readAppend, readStreamChange, writeStreamChange } from "./stream-codec.js";
 import type { ClientRef } from "../history/authors.js";
 import { readQuotaChange, writeQuotaChange } from "../quotas/quota-limits.js";
 import { readAlarm, writeAlarm } from "../state/alarms.js";
@@ -250,19 +241,11 @@ function readClient(reader: ByteReader): ClientRef {
 function writeCommand(writer: ByteWriter, command: Command): void {
   switch (command.kind) {
     case "put":
-      writePut(writer, command);
-      return;
     case "delete":
-      writeDelete(writer, command);
-      return;
     case "txn":
-      writeTxn(writer, command);
-      return;
     case "increment":
-      writeIncrement(writer, command);
-      return;
     case "append":
-      writeAppend(writer, command);
+      writeOp(writer, command);
       return;
     case "streamChange":
       writer.blob(command.name);

@@ -38,7 +38,8 @@ const KEYS_ONLY = 2;
 const COUNT_ONLY = 4;
 const HAS_GET_EXTRA = 8;
 
-const OPS = [
+/** An operation and its result are both encoded as the position in this list, starting at 1. */
+export const OPS = [
   "put",
   "delete",
   "get",
@@ -56,7 +57,7 @@ const TARGETS = [
 const SORT_TARGETS = ["key", "version", "create", "mod", "value"] as const satisfies readonly SortTarget[];
 const RELATIONS = ["=", "!=", "<", ">"] as const satisfies readonly Compare["relation"][];
 
-export function writePut(writer: ByteWriter, put: TxnPut): void {
+function writePut(writer: ByteWriter, put: TxnPut): void {
   const { extra } = put;
   const flags = (put.wantPrevious ? WANT_PREVIOUS : 0) | (put.lease === 0 ? 0 : HAS_LEASE);
   writer.byte(extra === undefined ? flags : flags | HAS_PUT_EXTRA);
@@ -91,17 +92,11 @@ function readPutExtra(reader: ByteReader): PutExtra {
   };
 }
 
-export function writeIncrement(writer: ByteWriter, { key, by, ttlMs }: TxnIncrement): void {
-  writer.blob(key);
-  writer.signed(by);
-  writer.varint(ttlMs);
-}
-
 export function readIncrement(reader: ByteReader): TxnIncrement {
   return { kind: "increment", key: reader.blob(), by: reader.signed(), ttlMs: reader.varint() };
 }
 
-export function writeDelete(writer: ByteWriter, command: DeleteCommand): void {
+function writeDelete(writer: ByteWriter, command: DeleteCommand): void {
   writer.byte((command.wantPrevious ? WANT_PREVIOUS : 0) | (command.isLarge === true ? IS_LARGE : 0));
   writeRange(writer, command.range);
 }
@@ -117,12 +112,15 @@ export function readDelete(reader: ByteReader): DeleteCommand {
 }
 
 /** Writes the compares, the `then` operations and the `else` operations, each preceded by its count. */
-export function writeTxn(writer: ByteWriter, txn: Txn): void {
+function writeTxn(writer: ByteWriter, txn: Txn): void {
   writer.varint(txn.compares.length);
   for (const compare of txn.compares) writeCompare(writer, compare);
   for (const branch of [txn.then, txn.else]) {
     writer.varint(branch.length);
-    for (const op of branch) writeOp(writer, op);
+    for (const op of branch) {
+      writer.byte(OPS.indexOf(op.kind) + 1);
+      writeOp(writer, op);
+    }
   }
 }
 
@@ -132,8 +130,8 @@ export function readTxn(reader: ByteReader): NestedTxn {
   return { kind: "txn", compares, then, else: reader.list(readOp) };
 }
 
-function writeOp(writer: ByteWriter, op: TxnOp): void {
-  writer.byte(OPS.indexOf(op.kind) + 1);
+/** Writes an operation without its kind. It has the same fields as a command and within a transaction. */
+export function writeOp(writer: ByteWriter, op: TxnOp): void {
   switch (op.kind) {
     case "put":
       writePut(writer, op);
@@ -148,7 +146,9 @@ function writeOp(writer: ByteWriter, op: TxnOp): void {
       writeTxn(writer, op);
       return;
     case "increment":
-      writeIncrement(writer, op);
+      writer.blob(op.key);
+      writer.signed(op.by);
+      writer.varint(op.ttlMs);
       return;
     case "append":
       writeAppend(writer, op);

@@ -5,6 +5,7 @@ import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
 import type { KeyValue } from "@raftkv/store";
 import type { Appended, CommandResult, OpResult, TxnOutcome } from "./result.js";
+import { OPS } from "./operation-codec.js";
 import { readRefusal, writeRefusal } from "./refusal-codec.js";
 import { readStreamInfo, writeStreamInfo } from "./stream-codec.js";
 import { DEFAULT_SETTINGS, readSettings, writeSettings } from "../state/settings.js";
@@ -46,14 +47,6 @@ const VERDICTS: readonly UndoVerdict[] = [
   "stream",
   "compacted",
 ];
-const OPS = [
-  "put",
-  "delete",
-  "get",
-  "txn",
-  "increment",
-  "append",
-] as const satisfies readonly OpResult["kind"][];
 
 /** The approximate size of a key-value entry, excluding its key and value. */
 export const ENTRY_BYTES = 32;
@@ -92,17 +85,12 @@ export function writeResult(writer: ByteWriter, result: CommandResult): void {
   writer.byte(KINDS.indexOf(result.kind) + 1);
   switch (result.kind) {
     case "put":
-      writer.varint(result.revision);
-      writeOptional(writer, result.previous);
-      return;
     case "delete":
-      writer.varint(result.revision);
-      writer.varint(result.deleted);
-      writer.list(result.previous, writeEntry);
-      return;
     case "txn":
+    case "increment":
+    case "append":
       writer.varint(result.revision);
-      writeOutcome(writer, result);
+      writeOpResult(writer, result);
       return;
     case "leaseGrant":
       writer.varint(result.lease);
@@ -140,14 +128,6 @@ export function writeResult(writer: ByteWriter, result: CommandResult): void {
       return;
     case "settingsChange":
       writeSettings(writer, result.settings);
-      return;
-    case "increment":
-      writer.varint(result.revision);
-      writer.signed(result.value);
-      return;
-    case "append":
-      writer.varint(result.revision);
-      writeAppended(writer, result);
       return;
     case "streamChange":
       writer.varint(result.revision);
@@ -257,30 +237,20 @@ export function readResult(reader: ByteReader): CommandResult {
   }
 }
 
-function writeAppended(writer: ByteWriter, { first, next, timestampMs }: Appended): void {
-  writer.varint(first);
-  writer.varint(next);
-  writer.varint(timestampMs);
-}
-
 function readAppended(reader: ByteReader): Appended {
   return { first: reader.varint(), next: reader.varint(), timestampMs: reader.varint() };
-}
-
-function writeOutcome(writer: ByteWriter, outcome: TxnOutcome): void {
-  writer.byte(outcome.succeeded ? 1 : 0);
-  writer.list(outcome.results, writeOpResult);
 }
 
 function readOutcome(reader: ByteReader): TxnOutcome {
   return { succeeded: reader.byte() !== 0, results: reader.list(readOpResult) };
 }
 
+/** Writes an operation's result without its kind. As a command's result, it follows the revision. */
 function writeOpResult(writer: ByteWriter, result: OpResult): void {
-  writer.byte(OPS.indexOf(result.kind) + 1);
   switch (result.kind) {
     case "put":
-      writeOptional(writer, result.previous);
+      writer.byte(result.previous === null ? 0 : 1);
+      if (result.previous !== null) writeEntry(writer, result.previous);
       return;
     case "delete":
       writer.varint(result.deleted);
@@ -290,7 +260,9 @@ function writeOpResult(writer: ByteWriter, result: OpResult): void {
       writer.signed(result.value);
       return;
     case "append":
-      writeAppended(writer, result);
+      writer.varint(result.first);
+      writer.varint(result.next);
+      writer.varint(result.timestampMs);
       return;
     case "get":
       writer.byte((result.more ? 1 : 0) | (result.count === null ? 0 : 2));
@@ -298,7 +270,12 @@ function writeOpResult(writer: ByteWriter, result: OpResult): void {
       writer.list(result.entries, writeEntry);
       return;
     case "txn":
-      writeOutcome(writer, result);
+      writer.byte(result.succeeded ? 1 : 0);
+      writer.varint(result.results.length);
+      for (const inner of result.results) {
+        writer.byte(OPS.indexOf(inner.kind) + 1);
+        writeOpResult(writer, inner);
+      }
       return;
   }
 }
@@ -346,11 +323,6 @@ function readEntry(reader: ByteReader): KeyValue {
     version: reader.varint(),
     lease: reader.varint(),
   };
-}
-
-function writeOptional(writer: ByteWriter, entry: KeyValue | null): void {
-  writer.byte(entry === null ? 0 : 1);
-  if (entry !== null) writeEntry(writer, entry);
 }
 
 function readOptional(reader: ByteReader): KeyValue | null {
