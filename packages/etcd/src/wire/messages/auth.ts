@@ -1,15 +1,9 @@
 import { service, unary } from "../method.js";
 import { bool, bytes, enumOf, list, message, nested, secret, string, uint64 } from "../schema.js";
 import type { Of } from "../schema.js";
-import { ResponseHeader } from "./common.js";
+import { EmptyRequest, HeaderResponse, ResponseHeader } from "./common.js";
 
 export const PERMISSION_TYPE = { READ: 0, WRITE: 1, READWRITE: 2 } as const;
-
-export const AuthEnableRequest = message({});
-
-export const AuthDisableRequest = message({});
-
-export const AuthStatusRequest = message({});
 
 export const AuthenticateRequest = message({ name: string(1), password: secret(2) });
 
@@ -40,10 +34,6 @@ export const AuthRoleAddRequest = message({ name: string(1) });
 
 export const AuthRoleGetRequest = message({ role: string(1) });
 
-export const AuthUserListRequest = message({});
-
-export const AuthRoleListRequest = message({});
-
 export const AuthRoleDeleteRequest = message({ role: string(1) });
 
 export const Permission = message({
@@ -61,10 +51,6 @@ export const AuthRoleRevokePermissionRequest = message({
   range_end: bytes(3),
 });
 
-export const AuthEnableResponse = message({ header: nested(1, ResponseHeader) });
-
-export const AuthDisableResponse = message({ header: nested(1, ResponseHeader) });
-
 export const AuthStatusResponse = message({
   header: nested(1, ResponseHeader),
   enabled: bool(2),
@@ -73,19 +59,7 @@ export const AuthStatusResponse = message({
 
 export const AuthenticateResponse = message({ header: nested(1, ResponseHeader), token: string(2) });
 
-export const AuthUserAddResponse = message({ header: nested(1, ResponseHeader) });
-
 export const AuthUserGetResponse = message({ header: nested(1, ResponseHeader), roles: list(string(2)) });
-
-export const AuthUserDeleteResponse = message({ header: nested(1, ResponseHeader) });
-
-export const AuthUserChangePasswordResponse = message({ header: nested(1, ResponseHeader) });
-
-export const AuthUserGrantRoleResponse = message({ header: nested(1, ResponseHeader) });
-
-export const AuthUserRevokeRoleResponse = message({ header: nested(1, ResponseHeader) });
-
-export const AuthRoleAddResponse = message({ header: nested(1, ResponseHeader) });
 
 export const AuthRoleGetResponse = message({
   header: nested(1, ResponseHeader),
@@ -96,40 +70,22 @@ export const AuthRoleListResponse = message({ header: nested(1, ResponseHeader),
 
 export const AuthUserListResponse = message({ header: nested(1, ResponseHeader), users: list(string(2)) });
 
-export const AuthRoleDeleteResponse = message({ header: nested(1, ResponseHeader) });
-
-export const AuthRoleGrantPermissionResponse = message({ header: nested(1, ResponseHeader) });
-
-export const AuthRoleRevokePermissionResponse = message({ header: nested(1, ResponseHeader) });
-
 export const Auth = service("etcdserverpb.Auth", {
-  AuthEnable: unary(AuthEnableRequest, AuthEnableResponse, "auth/enable"),
-  AuthDisable: unary(AuthDisableRequest, AuthDisableResponse, "auth/disable"),
-  AuthStatus: unary(AuthStatusRequest, AuthStatusResponse, "auth/status"),
+  AuthEnable: unary(EmptyRequest, HeaderResponse, "auth/enable"),
+  AuthDisable: unary(EmptyRequest, HeaderResponse, "auth/disable"),
+  AuthStatus: unary(EmptyRequest, AuthStatusResponse, "auth/status"),
   Authenticate: unary(AuthenticateRequest, AuthenticateResponse, "auth/authenticate"),
-  UserAdd: unary(AuthUserAddRequest, AuthUserAddResponse, "auth/user/add"),
+  UserAdd: unary(AuthUserAddRequest, HeaderResponse, "auth/user/add"),
   UserGet: unary(AuthUserGetRequest, AuthUserGetResponse, "auth/user/get"),
-  UserList: unary(AuthUserListRequest, AuthUserListResponse, "auth/user/list"),
-  UserDelete: unary(AuthUserDeleteRequest, AuthUserDeleteResponse, "auth/user/delete"),
-  UserChangePassword: unary(
-    AuthUserChangePasswordRequest,
-    AuthUserChangePasswordResponse,
-    "auth/user/changepw",
-  ),
-  UserGrantRole: unary(AuthUserGrantRoleRequest, AuthUserGrantRoleResponse, "auth/user/grant"),
-  UserRevokeRole: unary(AuthUserRevokeRoleRequest, AuthUserRevokeRoleResponse, "auth/user/revoke"),
-  RoleAdd: unary(AuthRoleAddRequest, AuthRoleAddResponse, "auth/role/add"),
+  UserList: unary(EmptyRequest, AuthUserListResponse, "auth/user/list"),
+  UserDelete: unary(AuthUserDeleteRequest, HeaderResponse, "auth/user/delete"),
+  UserChangePassword: unary(AuthUserChangePasswordRequest, HeaderResponse, "auth/user/changepw"),
+  UserGrantRole: unary(AuthUserGrantRoleRequest, HeaderResponse, "auth/user/grant"),
+  UserRevokeRole: unary(AuthUserRevokeRoleRequest, HeaderResponse, "auth/user/revoke"),
+  RoleAdd: unary(AuthRoleAddRequest, HeaderResponse, "auth/role/add"),
   RoleGet: unary(AuthRoleGetRequest, AuthRoleGetResponse, "auth/role/get"),
-  RoleList: unary(AuthRoleListRequest, AuthRoleListResponse, "auth/role/list"),
-  RoleDelete: unary(AuthRoleDeleteRequest, AuthRoleDeleteResponse, "auth/role/delete"),
-  RoleGrantPermission: unary(
-    AuthRoleGrantPermissionRequest,
-    AuthRoleGrantPermissionResponse,
-    "auth/role/grant",
-  ),
-  RoleRevokePermission: unary(
-    AuthRoleRevokePermissionRequest,
-    AuthRoleRevokePermissionResponse,
-    "auth/role/revoke",
-  ),
+  RoleList: unary(EmptyRequest, AuthRoleListResponse, "auth/role/list"),
+  RoleDelete: unary(AuthRoleDeleteRequest, HeaderResponse, "auth/role/delete"),
+  RoleGrantPermission: unary(AuthRoleGrantPermissionRequest, HeaderResponse, "auth/role/grant"),
+  RoleRevokePermission: unary(AuthRoleRevokePermissionRequest, HeaderResponse, "auth/role/revoke"),
 });

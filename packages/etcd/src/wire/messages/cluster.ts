@@ -22,36 +22,18 @@ export const MemberAddResponse = message({
 
 export const MemberRemoveRequest = message({ ID: unsignedId(1) });
 
-export const MemberRemoveResponse = message({
-  header: nested(1, ResponseHeader),
-  members: list(nested(2, Member)),
-});
-
 export const MemberUpdateRequest = message({ ID: unsignedId(1), peerURLs: list(string(2)) });
-
-export const MemberUpdateResponse = message({
-  header: nested(1, ResponseHeader),
-  members: list(nested(2, Member)),
-});
 
 export const MemberListRequest = message({ linearizable: bool(1) });
 
-export const MemberListResponse = message({
-  header: nested(1, ResponseHeader),
-  members: list(nested(2, Member)),
-});
-
 export const MemberPromoteRequest = message({ ID: unsignedId(1) });
 
-export const MemberPromoteResponse = message({
-  header: nested(1, ResponseHeader),
-  members: list(nested(2, Member)),
-});
+const MembersResponse = message({ header: nested(1, ResponseHeader), members: list(nested(2, Member)) });
 
 export const Cluster = service("etcdserverpb.Cluster", {
   MemberAdd: unary(MemberAddRequest, MemberAddResponse, "cluster/member/add"),
-  MemberRemove: unary(MemberRemoveRequest, MemberRemoveResponse, "cluster/member/remove"),
-  MemberUpdate: unary(MemberUpdateRequest, MemberUpdateResponse, "cluster/member/update"),
-  MemberList: unary(MemberListRequest, MemberListResponse, "cluster/member/list"),
-  MemberPromote: unary(MemberPromoteRequest, MemberPromoteResponse, "cluster/member/promote"),
+  MemberRemove: unary(MemberRemoveRequest, MembersResponse, "cluster/member/remove"),
+  MemberUpdate: unary(MemberUpdateRequest, MembersResponse, "cluster/member/update"),
+  MemberList: unary(MemberListRequest, MembersResponse, "cluster/member/list"),
+  MemberPromote: unary(MemberPromoteRequest, MembersResponse, "cluster/member/promote"),
 });

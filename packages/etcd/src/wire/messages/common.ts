@@ -1,4 +1,4 @@
-import { bytes, int64, message, signedId, uint64, unsignedId } from "../schema.js";
+import { bytes, int64, message, nested, signedId, uint64, unsignedId } from "../schema.js";
 import type { Of } from "../schema.js";
 
 export const KeyValue = message({
@@ -18,3 +18,7 @@ export const ResponseHeader = message({
   raft_term: uint64(4),
 });
 export type ResponseHeader = Of<typeof ResponseHeader>;
+
+/** etcd gives these two a different name for each method, but no name appears on the wire. */
+export const EmptyRequest = message({});
+export const HeaderResponse = message({ header: nested(1, ResponseHeader) });

@@ -1,15 +1,13 @@
 import { serverStream, service, unary } from "../method.js";
 import { bytes, int64, message, nested, signedId } from "../schema.js";
 import type { Of } from "../schema.js";
-import { KeyValue, ResponseHeader } from "./common.js";
+import { HeaderResponse, KeyValue, ResponseHeader } from "./common.js";
 
 export const LockRequest = message({ name: bytes(1), lease: signedId(2) });
 
 export const LockResponse = message({ header: nested(1, ResponseHeader), key: bytes(2) });
 
 export const UnlockRequest = message({ key: bytes(1) });
-
-export const UnlockResponse = message({ header: nested(1, ResponseHeader) });
 
 export const CampaignRequest = message({ name: bytes(1), lease: signedId(2), value: bytes(3) });
 
@@ -25,21 +23,17 @@ export type LeaderResponse = Of<typeof LeaderResponse>;
 
 export const ResignRequest = message({ leader: nested(1, LeaderKey) });
 
-export const ResignResponse = message({ header: nested(1, ResponseHeader) });
-
 export const ProclaimRequest = message({ leader: nested(1, LeaderKey), value: bytes(2) });
-
-export const ProclaimResponse = message({ header: nested(1, ResponseHeader) });
 
 export const Lock = service("v3lockpb.Lock", {
   Lock: unary(LockRequest, LockResponse, "lock/lock"),
-  Unlock: unary(UnlockRequest, UnlockResponse, "lock/unlock"),
+  Unlock: unary(UnlockRequest, HeaderResponse, "lock/unlock"),
 });
 
 export const Election = service("v3electionpb.Election", {
   Campaign: unary(CampaignRequest, CampaignResponse, "election/campaign"),
-  Proclaim: unary(ProclaimRequest, ProclaimResponse, "election/proclaim"),
+  Proclaim: unary(ProclaimRequest, HeaderResponse, "election/proclaim"),
   Leader: unary(LeaderRequest, LeaderResponse, "election/leader"),
   Observe: serverStream(LeaderRequest, LeaderResponse, "election/observe"),
-  Resign: unary(ResignRequest, ResignResponse, "election/resign"),
+  Resign: unary(ResignRequest, HeaderResponse, "election/resign"),
 });

@@ -1,7 +1,7 @@
 import { serverStream, service, unary } from "../method.js";
 import { bool, bytes, enumOf, int64, list, message, nested, oneOf, signedId } from "../schema.js";
 import type { MessageType, Of } from "../schema.js";
-import { KeyValue, ResponseHeader } from "./common.js";
+import { HeaderResponse, KeyValue, ResponseHeader } from "./common.js";
 
 export const SORT_ORDER = { NONE: 0, ASCEND: 1, DESCEND: 2 } as const;
 
@@ -122,8 +122,6 @@ export const TxnResponse: MessageType<TxnResponse> = message({
 
 export const CompactionRequest = message({ revision: int64(1), physical: bool(2) });
 
-export const CompactionResponse = message({ header: nested(1, ResponseHeader) });
-
 export const RangeStreamResponse = message({ range_response: nested(1, RangeResponse) });
 export type RangeStreamResponse = Of<typeof RangeStreamResponse>;
 
@@ -133,5 +131,5 @@ export const KV = service("etcdserverpb.KV", {
   Put: unary(PutRequest, PutResponse, "kv/put"),
   DeleteRange: unary(DeleteRangeRequest, DeleteRangeResponse, "kv/deleterange"),
   Txn: unary(TxnRequest, TxnResponse, "kv/txn"),
-  Compact: unary(CompactionRequest, CompactionResponse, "kv/compaction"),
+  Compact: unary(CompactionRequest, HeaderResponse, "kv/compaction"),
 });

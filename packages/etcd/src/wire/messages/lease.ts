@@ -1,7 +1,7 @@
 import { duplex, service, unary } from "../method.js";
 import { bool, bytes, int64, list, message, nested, signedId, string } from "../schema.js";
 import type { Of } from "../schema.js";
-import { ResponseHeader } from "./common.js";
+import { EmptyRequest, HeaderResponse, ResponseHeader } from "./common.js";
 
 export const LeaseGrantRequest = message({ TTL: int64(1), ID: signedId(2) });
 
@@ -13,8 +13,6 @@ export const LeaseGrantResponse = message({
 });
 
 export const LeaseRevokeRequest = message({ ID: signedId(1) });
-
-export const LeaseRevokeResponse = message({ header: nested(1, ResponseHeader) });
 
 export const LeaseKeepAliveRequest = message({ ID: signedId(1) });
 export type LeaseKeepAliveRequest = Of<typeof LeaseKeepAliveRequest>;
@@ -38,8 +36,6 @@ export const LeaseTimeToLiveResponse = message({
 });
 export type LeaseTimeToLiveResponse = Of<typeof LeaseTimeToLiveResponse>;
 
-export const LeaseLeasesRequest = message({});
-
 export const LeaseStatus = message({ ID: signedId(1) });
 
 export const LeaseLeasesResponse = message({
@@ -49,7 +45,7 @@ export const LeaseLeasesResponse = message({
 
 export const Lease = service("etcdserverpb.Lease", {
   LeaseGrant: unary(LeaseGrantRequest, LeaseGrantResponse, "lease/grant"),
-  LeaseRevoke: unary(LeaseRevokeRequest, LeaseRevokeResponse, "lease/revoke", "kv/lease/revoke"),
+  LeaseRevoke: unary(LeaseRevokeRequest, HeaderResponse, "lease/revoke", "kv/lease/revoke"),
   LeaseKeepAlive: duplex(LeaseKeepAliveRequest, LeaseKeepAliveResponse, "lease/keepalive"),
   LeaseTimeToLive: unary(
     LeaseTimeToLiveRequest,
@@ -57,5 +53,5 @@ export const Lease = service("etcdserverpb.Lease", {
     "lease/timetolive",
     "kv/lease/timetolive",
   ),
-  LeaseLeases: unary(LeaseLeasesRequest, LeaseLeasesResponse, "lease/leases", "kv/lease/leases"),
+  LeaseLeases: unary(EmptyRequest, LeaseLeasesResponse, "lease/leases", "kv/lease/leases"),
 });

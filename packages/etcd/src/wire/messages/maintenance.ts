@@ -13,15 +13,13 @@ import {
   unsignedId,
 } from "../schema.js";
 import type { Of } from "../schema.js";
-import { ResponseHeader } from "./common.js";
+import { EmptyRequest, HeaderResponse, ResponseHeader } from "./common.js";
 
 export const ALARM_TYPE = { NONE: 0, NOSPACE: 1, CORRUPT: 2 } as const;
 
 export const ALARM_ACTION = { GET: 0, ACTIVATE: 1, DEACTIVATE: 2 } as const;
 
 export const DOWNGRADE_ACTION = { VALIDATE: 0, ENABLE: 1, CANCEL: 2 } as const;
-
-export const HashRequest = message({});
 
 export const HashKVRequest = message({ revision: int64(1) });
 
@@ -35,8 +33,6 @@ export type HashKVResponse = Of<typeof HashKVResponse>;
 
 export const HashResponse = message({ header: nested(1, ResponseHeader), hash: uint32(2) });
 
-export const SnapshotRequest = message({});
-
 export const SnapshotResponse = message({
   header: nested(1, ResponseHeader),
   remaining_bytes: uint64(2),
@@ -45,13 +41,7 @@ export const SnapshotResponse = message({
 });
 export type SnapshotResponse = Of<typeof SnapshotResponse>;
 
-export const DefragmentRequest = message({});
-
-export const DefragmentResponse = message({ header: nested(1, ResponseHeader) });
-
 export const MoveLeaderRequest = message({ targetID: unsignedId(1) });
-
-export const MoveLeaderResponse = message({ header: nested(1, ResponseHeader) });
 
 export const AlarmRequest = message({
   action: enumOf(1, ALARM_ACTION),
@@ -71,8 +61,6 @@ export const AlarmResponse = message({
 export const DowngradeRequest = message({ action: enumOf(1, DOWNGRADE_ACTION), version: string(2) });
 
 export const DowngradeResponse = message({ header: nested(1, ResponseHeader), version: string(2) });
-
-export const StatusRequest = message({});
 
 export const DowngradeInfo = message({ enabled: bool(1), targetVersion: string(2) });
 
@@ -95,11 +83,11 @@ export type StatusResponse = Of<typeof StatusResponse>;
 
 export const Maintenance = service("etcdserverpb.Maintenance", {
   Alarm: unary(AlarmRequest, AlarmResponse, "maintenance/alarm"),
-  Status: unary(StatusRequest, StatusResponse, "maintenance/status"),
-  Defragment: unary(DefragmentRequest, DefragmentResponse, "maintenance/defragment"),
-  Hash: unary(HashRequest, HashResponse, "maintenance/hash"),
+  Status: unary(EmptyRequest, StatusResponse, "maintenance/status"),
+  Defragment: unary(EmptyRequest, HeaderResponse, "maintenance/defragment"),
+  Hash: unary(EmptyRequest, HashResponse, "maintenance/hash"),
   HashKV: unary(HashKVRequest, HashKVResponse, "maintenance/hashkv"),
-  Snapshot: serverStream(SnapshotRequest, SnapshotResponse, "maintenance/snapshot"),
-  MoveLeader: unary(MoveLeaderRequest, MoveLeaderResponse, "maintenance/transfer-leadership"),
+  Snapshot: serverStream(EmptyRequest, SnapshotResponse, "maintenance/snapshot"),
+  MoveLeader: unary(MoveLeaderRequest, HeaderResponse, "maintenance/transfer-leadership"),
   Downgrade: unary(DowngradeRequest, DowngradeResponse, "maintenance/downgrade"),
 });

@@ -1,7 +1,7 @@
 import { duplex, service } from "../method.js";
 import { bool, bytes, enumOf, int64, list, message, nested, oneOf, signedId, string } from "../schema.js";
 import type { Of } from "../schema.js";
-import { KeyValue, ResponseHeader } from "./common.js";
+import { EmptyRequest, KeyValue, ResponseHeader } from "./common.js";
 
 export const EVENT_TYPE = { PUT: 0, DELETE: 1 } as const;
 
@@ -28,12 +28,10 @@ export type WatchCreateRequest = Of<typeof WatchCreateRequest>;
 
 export const WatchCancelRequest = message({ watch_id: signedId(1) });
 
-export const WatchProgressRequest = message({});
-
 export const WatchRequest = message({
   create_request: oneOf(nested(1, WatchCreateRequest)),
   cancel_request: oneOf(nested(2, WatchCancelRequest)),
-  progress_request: oneOf(nested(3, WatchProgressRequest)),
+  progress_request: oneOf(nested(3, EmptyRequest)),
 });
 export type WatchRequest = Of<typeof WatchRequest>;
 
