@@ -56,16 +56,10 @@ export interface Hello {
 }
 
 /** The node's first message if it accepts the client. */
-export interface Welcome {
+export interface Welcome extends NodeIdentity {
   readonly accepted: true;
   /** The negotiated protocol version. */
   readonly version: number;
-  readonly clusterId: string;
-  readonly nodeName: string;
-  readonly leader: LeaderHint | null;
-  readonly limits: Limits;
-  /** The client addresses of the members, as far as the node knows them. */
-  readonly members: readonly MemberAddress[];
   /** Set if the hello's ticket authenticated the connection. */
   readonly tookTicket?: true;
 }
@@ -83,6 +77,7 @@ export interface NodeIdentity {
   readonly nodeName: string;
   readonly leader: LeaderHint | null;
   readonly limits: Limits;
+  /** The client addresses of the members, as far as the node knows them. */
   readonly members: readonly MemberAddress[];
 }
 

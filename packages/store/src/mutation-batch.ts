@@ -1,35 +1,23 @@
 import { asBuffer } from "@raftkv/base";
 import type { PlacedPut } from "./memory/change-memory.js";
 import { invariant } from "./bytes/errors.js";
-import type { EmptyRevisions } from "./check/empty-revisions.js";
-import type { History } from "./read/history.js";
 import { changeOf } from "./record/key-value.js";
 import type { Change, KeyValue } from "./record/key-value.js";
-import type { LatestVersions } from "./memory/latest-versions.js";
 import { UNNOTED } from "./disk/pack-notes.js";
-import type { Position } from "./record/position.js";
 import { keyValueOf, valued } from "./read/range.js";
 import { attachedKey } from "./record/record-keys.js";
 import type { Stamp } from "./record/stamp.js";
-import type { Memtables } from "./memory/memtable.js";
+import type { StoreParts } from "./store-parts.js";
 import { isDeletion } from "./record/version.js";
 import type { CheckpointMarks } from "./record/version.js";
-import type { WriteQueue } from "./disk/write-queue.js";
 
 /** The parts of the store that a batch changes. Nothing else changes them while the batch is open. */
-export interface BatchTarget {
-  readonly emptyRevisions: EmptyRevisions;
-  readonly latest: LatestVersions;
-  readonly memtables: Memtables;
-  readonly queue: WriteQueue;
-  readonly history: History;
+export interface BatchTarget extends Omit<StoreParts, "database" | "pins" | "scanValueBytesMax"> {
   readonly marks: CheckpointMarks;
   /** The keys whose tombstones the collector is about to remove. A write must take its key out of this set. */
   readonly collectable: Set<string>;
   /** Called with the net change in the number of keys attached to a lease. */
   readonly onLeaseKeys: (lease: number, change: number) => void;
-  /** The store's position, which the batch advances. */
-  readonly position: { -readonly [Field in keyof Position]: Position[Field] };
 }
 
 /** Counts some of the store's keys. */

@@ -1,13 +1,10 @@
+import type { RouteChange } from "@raftkv/protocol/model";
 import { invariant } from "@raftkv/store";
 import type { Store } from "@raftkv/store";
 import { CatalogFormatError } from "../errors.js";
 
 /** A key range, [start, end), and the Raft group that owns it. */
-export interface Route {
-  readonly routeId: number;
-  readonly start: Uint8Array;
-  readonly end: Uint8Array | null;
-  readonly groupId: number;
+export interface Route extends RouteChange {
   /** Starts at 1 and increases with each change to this route. */
   readonly version: number;
 }

@@ -42,13 +42,7 @@ export class ReplicaDiffersError extends Error {
   /** A phrase for the message that names the differing keys, or "" if they are unknown. */
   readonly where: string;
 
-  constructor(facts: {
-    readonly index: number;
-    readonly expected: string;
-    readonly found: string;
-    readonly agreed: readonly string[];
-    readonly where: string;
-  }) {
+  constructor(facts: Pick<ReplicaDiffersError, "index" | "expected" | "found" | "agreed" | "where">) {
     const { agreed, expected, found, index, where } = facts;
     super(
       `this replica differs from the majority (${agreed.join(", ")}) at index ${index}${where}: ` +

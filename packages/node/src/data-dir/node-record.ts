@@ -1,13 +1,6 @@
-export interface MemberRecord {
-  readonly name: string;
-  /** Null until the first handshake with the member (R25). */
-  readonly serverId: string | null;
-  readonly peer: string;
-  /** The client address that the member last advertised. */
-  readonly client: string | null;
-  /** A witness votes and stores the log, but has no store (R24). */
-  readonly witness: boolean;
-}
+import type { PeerMember } from "@raftkv/protocol/peer";
+
+export type MemberRecord = PeerMember;
 
 /** The snapshot from which a member of a new cluster was restored. The log starts after it (R23). */
 export interface RestoredFrom {

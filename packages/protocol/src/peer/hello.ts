@@ -42,7 +42,9 @@ export interface PeerMember {
   /** Null until the member has connected for the first time (R25). */
   readonly serverId: string | null;
   readonly peer: string;
+  /** The client address that the member last advertised. */
   readonly client: string | null;
+  /** A witness votes and stores the log, but has no store (R24). */
   readonly witness: boolean;
 }
 

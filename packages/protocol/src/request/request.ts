@@ -2,7 +2,7 @@ import type { ListOp, QuotaChange } from "../cluster/quotas.js";
 import type {
   HistoryQuery,
   KeyRange,
-  PutExtra,
+  TxnPut,
   RangeSelection,
   RouteChange,
   StreamChange,
@@ -28,14 +28,8 @@ interface RequestFields {
 }
 
 /** Byte strings in all decoded requests are views into the frame, so copy any that you retain (J). */
-export interface PutRequest extends RequestFields {
+export interface PutRequest extends RequestFields, Omit<TxnPut, "kind"> {
   readonly op: typeof Op.put;
-  readonly key: Uint8Array;
-  readonly value: Uint8Array;
-  /** The lease to attach the key to, or 0. */
-  readonly lease: number;
-  readonly wantPrevious: boolean;
-  readonly extra?: PutExtra;
 }
 export interface GetRequest extends RequestFields {
   readonly op: typeof Op.get;

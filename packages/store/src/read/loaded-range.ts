@@ -3,6 +3,7 @@ import type { KeyRange } from "@raftkv/base";
 import { LatestScan } from "../memory/latest-scan.js";
 import type { ScanSource } from "../memory/latest-scan.js";
 import type { LatestVersions } from "../memory/latest-versions.js";
+import type { KeyValue } from "../record/key-value.js";
 import { attachedTo, userKeyOf } from "../record/record-keys.js";
 import type { Position } from "../record/position.js";
 import { aliveAt } from "./range.js";
@@ -14,12 +15,7 @@ const KEYS_PER_TURN = 256;
 const READ_AHEAD_BYTES = 64 * 1024;
 
 /** A key that existed when the range was loaded. */
-export interface LoadedKey {
-  readonly key: Uint8Array;
-  readonly createRevision: number;
-  readonly modRevision: number;
-  readonly version: number;
-  readonly lease: number;
+export interface LoadedKey extends Omit<KeyValue, "value"> {
   /** Returns a copy of the value, reading LevelDB unless the value is small or cached. */
   readonly value: () => Uint8Array;
 }

@@ -6,6 +6,7 @@ export interface Position {
   readonly revision: number;
   /** The compaction floor, which is the oldest readable revision (S8). It is 0 before the first compaction. */
   readonly floor: number;
+  /** The number of live keys at `revision`. */
   readonly keys: number;
 }
 

@@ -3,6 +3,7 @@ import { closeSync, createReadStream, fstatSync, openSync, readSync } from "node
 import { partitionPoint } from "raft-ts/internal/search";
 import { addKey, hashMetadata, hashWhole } from "../read/contents-hash.js";
 import { invariant } from "../bytes/errors.js";
+import type { Position } from "../record/position.js";
 import { decodeRecord } from "../record/record.js";
 import { ATTACHED, CHANGE, userKeyOf, keyOfLatest, revisionOfChange } from "../record/record-keys.js";
 import { RECORD_HEADER_BYTES } from "./snapshot-chunk.js";
@@ -12,17 +13,10 @@ import { isDeletion } from "../record/version.js";
 import type { Version } from "../record/version.js";
 
 /** A summary of a fully verified snapshot file. */
-export interface SnapshotInspection extends SnapshotAbout {
+export interface SnapshotInspection extends SnapshotAbout, Position {
   readonly format: number;
   readonly bytes: number;
   readonly chunks: number;
-  readonly index: number;
-  readonly term: number;
-  readonly revision: number;
-  /** The compaction floor, which is the oldest readable revision. */
-  readonly floor: number;
-  /** The number of live keys at `revision`. */
-  readonly keys: number;
   /** The total size of the live keys and their values. */
   readonly keyValueBytes: number;
   /** The number of versions, including past ones. */
