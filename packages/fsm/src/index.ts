@@ -4,7 +4,6 @@ export {
   bootstrapCatalog,
   decodeCatalog,
   encodeCatalog,
-  readCatalog,
 } from "./state/catalog.js";
 export type { Catalog } from "./state/catalog.js";
 export { NO_SESSION } from "./command/command.js";
@@ -54,7 +53,7 @@ export { DEFAULT_SETTINGS, DEFAULT_STREAMS_MAX } from "./state/settings.js";
 export type { Settings } from "./state/settings.js";
 export { StateMachine } from "./state-machine.js";
 export type { CommittedEntry, HashPoint } from "./state-machine.js";
-export { DEFAULT_COMMAND_LIMITS, validateCommand } from "./command/validate-command.js";
+export { validateCommand } from "./command/validate-command.js";
 export type { CommandLimits } from "./command/validate-command.js";
 export { ByteReader } from "./bytes/byte-reader.js";
 export { ByteWriter } from "./bytes/byte-writer.js";

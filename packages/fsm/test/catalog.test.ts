@@ -8,7 +8,6 @@ import {
   bootstrapCatalog,
   decodeCatalog,
   encodeCatalog,
-  readCatalog,
 } from "@raftkv/fsm";
 import type { Catalog } from "@raftkv/fsm";
 import { InvariantViolation, Store } from "@raftkv/store";
@@ -19,9 +18,9 @@ describe("The catalog", () => {
 
   it("is bootstrapped at revision 1 with one route, which assigns all keys to group 1", async () => {
     const store = await Store.open(await makeDirectory());
-    expect(readCatalog(store)).to.equal(null);
+    expect(store.state("catalog")).to.equal(null);
     await bootstrapCatalog(store);
-    expect(readCatalog(store)).to.deep.equal({
+    expect(decodeCatalog(store.state("catalog") ?? new Uint8Array())).to.deep.equal({
       version: 1,
       nextRouteId: 2,
       routes: [{ routeId: 1, start: new Uint8Array(), end: null, groupId: 1, version: 1 }],

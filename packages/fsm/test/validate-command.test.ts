@@ -1,10 +1,5 @@
 import { expect } from "chai";
-import {
-  CommandTooLargeError,
-  DEFAULT_COMMAND_LIMITS,
-  InvalidCommandError,
-  validateCommand,
-} from "@raftkv/fsm";
+import { CommandTooLargeError, InvalidCommandError, validateCommand } from "@raftkv/fsm";
 import { singleKey } from "@raftkv/base";
 import type { Command, CommandLimits, Op } from "@raftkv/fsm";
 import { bytes, del, delRange, get, put, txn } from "./support/machine.js";
@@ -139,7 +134,8 @@ describe("validateCommand", () => {
 
   it("lets a nested transaction delete its own puts in its other branch, but nobody else's", () => {
     const nested = txn([], [put("a", "1"), put("b", "1")], [delRange("a", "d")]);
-    const validateWith = (op: Op) => () => validateCommand(txn([], [nested, op]), DEFAULT_COMMAND_LIMITS);
+    const validateWith = (op: Op) => () =>
+      validateCommand(txn([], [nested, op]), { ...LIMITS, operationsMax: 1_024 });
     expect(validateWith(put("d", "1"))).not.to.throw();
     expect(validateWith(put("c", "1"))).to.throw(InvalidCommandError, /"c" is put and deleted/);
   });
@@ -159,13 +155,5 @@ describe("validateCommand", () => {
       validate(txn([{ range: singleKey(bytes("k")), target: "mod", relation: "=", operand }], []));
     for (const operand of [0, Number.MAX_SAFE_INTEGER]) expect(validateOperand(operand)).not.to.throw();
     for (const operand of [-1, 0.5, 2 ** 53]) expect(validateOperand(operand)).to.throw(InvalidCommandError);
-  });
-
-  it("has the documented default limits", () => {
-    expect(DEFAULT_COMMAND_LIMITS).to.include({
-      keyBytesMax: 65_536,
-      valueBytesMax: 1_048_576,
-      operationsMax: 1_024,
-    });
   });
 });

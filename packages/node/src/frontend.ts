@@ -80,7 +80,6 @@ export interface FrontendOptions extends Pick<NodeServiceOptions, ServiceOptions
 export class Frontend {
   readonly address: ClientAddress;
   readonly certificates: LiveCertificates | null;
-  readonly readPath: ReadPath;
   readonly admission: WriteAdmission;
   readonly watches: Watches;
   readonly forwarding: Forwarding;
@@ -185,7 +184,6 @@ export class Frontend {
     const { forwarder } = this.forwarding;
     this.address = address;
     this.holders = holders;
-    this.readPath = readPath;
     this.admission = admission;
     this.watches = watches;
     this.#options = frontend;

@@ -2,7 +2,7 @@ import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { LIGHT_NODES } from "@raftkv/kit/harness/light-nodes";
 import { connect } from "@raftkv/client";
-import { CATALOG_REVISION, FIRST_CATALOG, encodeCatalog, readCatalog } from "@raftkv/fsm";
+import { CATALOG_REVISION, FIRST_CATALOG, decodeCatalog, encodeCatalog } from "@raftkv/fsm";
 import { PATIENCE_MS, Random, skipFor, temporaryDirectory } from "@raftkv/kit";
 import { AS_DEPLOYED, planCluster } from "@raftkv/kit/cluster";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
@@ -66,8 +66,8 @@ describe("the catalog, with the power cut right behind its bootstrap (S6)", () =
         const store = await Store.open(group(name));
         try {
           expect(store.revision).to.equal(CATALOG_REVISION);
-          expect(readCatalog(store)).to.deep.equal(FIRST_CATALOG);
           const bytes = Buffer.from(store.state("catalog") ?? []);
+          expect(decodeCatalog(bytes)).to.deep.equal(FIRST_CATALOG);
           expect(bytes.equals(encodeCatalog(FIRST_CATALOG)), bytes.toString()).to.equal(true);
         } finally {
           await store.close();

@@ -31,8 +31,6 @@ export interface KeyBatchesOptions extends Pick<AppenderOptions, "pipelineSize" 
  * failure is final. Its error names the offending key if possible, and otherwise the keys of the failed batch.
  */
 export class KeyBatches {
-  /** The number of transactions started so far. Each creates at most one revision. */
-  transactions = 0;
   readonly #client: Client;
   readonly #appender: Appender;
   readonly #keysMax: number;
@@ -72,7 +70,6 @@ export class KeyBatches {
       this.#keys.clear();
       this.#bytes = 0;
       this.#weight = 0;
-      this.transactions += 1;
       const operations = changes.map(({ operation }) => operation);
       await this.#appender
         .append(operations, (result, error) => {

@@ -119,7 +119,7 @@ export class FakeStream {
     this.requestCount += 1;
     await nextTurn();
     signal.throwIfAborted();
-    const frame = encodeRequests([call.toWire(2, 1_000, 0)], null, 0);
+    const frame = encodeRequests([call.toWire(2, 1_000, 0)], null);
     const request: unknown = decodeClientFrame(Buffer.from(frame), DEFAULT_LIMITS).requests[0];
     if (call.op === Op.range) return this.#page(request as RangeRequest);
     return this.#info((request as { seek: StreamSeek | null }).seek);

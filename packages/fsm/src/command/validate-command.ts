@@ -22,17 +22,6 @@ export interface CommandLimits {
   readonly ttlMsMax: number;
 }
 
-export const DEFAULT_COMMAND_LIMITS: CommandLimits = {
-  keyBytesMax: 64 * 1024,
-  valueBytesMax: 1024 * 1024,
-  operationsMax: 1024,
-  nestingMax: 16,
-  leasesMax: 1024,
-  routesMax: 1024,
-  ttlMsMin: 1,
-  ttlMsMax: 10 * 365 * 24 * 60 * 60 * 1000,
-};
-
 /** Throws `CommandTooLargeError` if the command exceeds a limit, or `InvalidCommandError` if it is malformed. */
 export function validateCommand(command: Command, limits: CommandLimits): void {
   switch (command.kind) {

@@ -38,12 +38,6 @@ export async function bootstrapCatalog(store: Store): Promise<void> {
   invariant(revision === CATALOG_REVISION, "the first catalog has the revision that is reserved for it");
 }
 
-/** Returns the store's catalog, or null before `bootstrapCatalog`. Throws `CatalogFormatError` if it is malformed. */
-export function readCatalog(store: Store): Catalog | null {
-  const bytes = store.state(CATALOG_STATE);
-  return bytes === null ? null : decodeCatalog(bytes);
-}
-
 /** Encodes the catalog as compact ASCII JSON with a fixed field order and hexadecimal keys. */
 export function encodeCatalog(catalog: Catalog): Uint8Array {
   const text = JSON.stringify({

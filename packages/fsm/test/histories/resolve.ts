@@ -1,9 +1,20 @@
-import { DEFAULT_COMMAND_LIMITS, NO_SESSION, encodeInto, encodedSize, validateCommand } from "@raftkv/fsm";
-import type { Command, CommandResult, CommittedEntry, Envelope, Op, Txn } from "@raftkv/fsm";
+import { NO_SESSION, encodeInto, encodedSize, validateCommand } from "@raftkv/fsm";
+import type { Command, CommandLimits, CommandResult, CommittedEntry, Envelope, Op, Txn } from "@raftkv/fsm";
 import { Model } from "@raftkv/kit/model";
 import type { ModelEntry, Summary } from "@raftkv/kit/model";
 import type { EntrySpec, InSession } from "./history.js";
 import { ToldPast } from "./past.js";
+
+const LIMITS: CommandLimits = {
+  keyBytesMax: 64 * 1024,
+  valueBytesMax: 1024 * 1024,
+  operationsMax: 1024,
+  nestingMax: 16,
+  leasesMax: 1024,
+  routesMax: 1024,
+  ttlMsMin: 1,
+  ttlMsMax: 10 * 365 * 24 * 60 * 60 * 1000,
+};
 
 /** A log, with the results and states that the model expects for it. */
 export interface Told {
@@ -193,7 +204,7 @@ class LogBuilder implements Told {
 
 function isValid(txn: Command): boolean {
   try {
-    validateCommand(txn, DEFAULT_COMMAND_LIMITS);
+    validateCommand(txn, LIMITS);
     return true;
   } catch {
     return false;

@@ -3,7 +3,7 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
 import { closeWithTest, temporaryDirectory, until } from "@raftkv/kit";
-import { decodeSnapshotMessage, encodeSnapshotMessage } from "@raftkv/protocol/peer";
+import { decodeDataMessage, encodeSnapshotMessage } from "@raftkv/protocol/peer";
 import type { SnapshotMessage } from "@raftkv/protocol/peer";
 import { Store, installSnapshot } from "@raftkv/store";
 import { groupId, logIndex, serverId, term } from "raft-ts";
@@ -145,7 +145,8 @@ export class SnapshotLink {
   }
 
   #carry(to: ServerId, message: SnapshotMessage): void {
-    const arriving = this.onWay({ to, message: decodeSnapshotMessage(encodeSnapshotMessage(message)) });
+    const decoded = decodeDataMessage(encodeSnapshotMessage(message)) as SnapshotMessage;
+    const arriving = this.onWay({ to, message: decoded });
     if (arriving === null) return;
     this.delivered.push(arriving);
     setImmediate(() => {

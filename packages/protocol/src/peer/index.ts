@@ -45,7 +45,6 @@ export { encodeVitalsMessage, type VitalsMessage } from "./vitals.js";
 export { encodeSurveyMessage, type SurveyMessage, type SurveyResponse } from "./survey.js";
 export {
   decodeDataMessage,
-  decodeSnapshotMessage,
   encodeSnapshotMessage,
   type DataMessage,
   type SnapshotBody,

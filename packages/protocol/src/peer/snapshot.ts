@@ -79,11 +79,6 @@ export function decodeDataMessage(bytes: Buffer): DataMessage {
   return surveyFrom(fields) ?? clockFrom(fields) ?? vitalsFrom(fields) ?? snapshotFrom(fields);
 }
 
-/** @throws {ProtocolError} if the message is malformed. */
-export function decodeSnapshotMessage(bytes: Buffer): SnapshotMessage {
-  return snapshotFrom(unpackArray(bytes));
-}
-
 function snapshotFrom(fields: readonly unknown[]): SnapshotMessage {
   if (fields.length < 4) throw new ProtocolError(`${describe(fields)} is no message about a snapshot`);
   return {

@@ -234,11 +234,10 @@ export function requestWeight(request: WireRequest): number {
   }
 }
 
-/** Encodes one frame. Its writes belong to `session`, if given. The third argument is ignored. */
+/** Encodes one frame. Its writes belong to `session`, if given. */
 export function encodeRequests(
   requests: readonly WireRequest[],
   session: SessionPlace | null = null,
-  _expectedBytes = 0,
 ): PackedFrame {
   const place = session === null ? null : [session.session, session.answeredBelow];
   return pack([CLIENT_FRAME_REQUESTS, place, requests]);

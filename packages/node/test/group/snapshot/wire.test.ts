@@ -1,5 +1,6 @@
 import { expect } from "chai";
-import { decodeSnapshotMessage, encodeSnapshotMessage } from "@raftkv/protocol/peer";
+import { decodeDataMessage, encodeSnapshotMessage } from "@raftkv/protocol/peer";
+import type { SnapshotMessage } from "@raftkv/protocol/peer";
 import { groupId, logIndex, term } from "raft-ts";
 import { HEALING_TERM, fromWire, toWire } from "../../../dist/group/snapshot/wire.js";
 import type { TransferMessage } from "../../../dist/group/snapshot/wire.js";
@@ -25,6 +26,6 @@ describe("toWire and fromWire", () => {
     it(`translate ${message.kind} to ${hex} and back`, () => {
       const bytes = encodeSnapshotMessage({ group: groupId(1), ...toWire(message) });
       expect(bytes.toString("hex")).to.equal(hex.replaceAll(" ", ""));
-      expect(fromWire(decodeSnapshotMessage(bytes))).to.include(message);
+      expect(fromWire(decodeDataMessage(bytes) as SnapshotMessage)).to.include(message);
     });
 });
