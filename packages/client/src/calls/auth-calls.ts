@@ -2,6 +2,7 @@ import { Op, authChangeRequest, authQueryRequest, loginRequest } from "@raftkv/p
 import type { AuthChange, AuthQuery, KeyRange } from "@raftkv/protocol";
 import { rangeFault } from "./call.js";
 import type { Call } from "./call.js";
+import { rareCall } from "./rare-calls.js";
 
 /**
  * Creates the request that changes a user or role, or turns authentication on or off. Authentication needs version 3
@@ -10,26 +11,16 @@ import type { Call } from "./call.js";
 export function authChangeCall(change: AuthChange): Call {
   const range = rangeIn(change);
   return {
-    op: Op.authChange,
-    route: "write",
-    isWrite: true,
-    isIdempotent: false,
+    ...rareCall(Op.authChange, true, (id, ms) => authChangeRequest(id, ms, change)),
     fault: (limits) => (range === null ? null : rangeFault(range, limits)),
-    toWire: (id, deadlineMs) => authChangeRequest(id, deadlineMs, change),
-    resultOf: (reply) => (reply.op === Op.authChange ? reply : undefined),
   };
 }
 
 /** The call resolves with the raw reply, whose byte arrays are views into the frame. */
 export function authQueryCall(query: AuthQuery): Call {
   return {
-    op: Op.authQuery,
+    ...rareCall(Op.authQuery, false, (id, ms) => authQueryRequest(id, ms, query)),
     route: "linearizable",
-    isWrite: false,
-    isIdempotent: false,
-    fault: () => null,
-    toWire: (id, deadlineMs) => authQueryRequest(id, deadlineMs, query),
-    resultOf: (reply) => (reply.op === Op.authQuery ? reply : undefined),
   };
 }
 

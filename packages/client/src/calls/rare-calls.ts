@@ -28,7 +28,7 @@ export function rareCall(
   op: Op,
   isWrite: boolean,
   toWire: (id: number, deadlineMs: number) => WireRequest,
-  result: (reply: Answer) => unknown,
+  result: (reply: Answer) => unknown = (reply) => reply,
 ): Call {
   const resultOf = (reply: Answer): unknown => (reply.op === op ? result(reply) : undefined);
   return { op, route: "write", isWrite, isIdempotent: false, fault: () => null, toWire, resultOf };
@@ -100,17 +100,11 @@ export function catalogChangeCall(expectedVersion: number, routes: readonly Rout
 
 /** This read takes the "write" route to the leader, because only the leader has the clock by which keys expire. */
 export function timeToLiveCall(key: Uint8Array): Call {
+  const result = (reply: Answer): unknown =>
+    reply.op === Op.keyTimeToLive && reply.exists ? { remainingMs: reply.remainingMs } : null;
   return {
-    op: Op.keyTimeToLive,
-    route: "write",
-    isWrite: false,
-    isIdempotent: false,
+    ...rareCall(Op.keyTimeToLive, false, (id, ms) => keyTimeToLiveRequest(id, ms, key), result),
     fault: (limits) => bytesFault(key, null, limits),
-    toWire: (id, deadlineMs) => keyTimeToLiveRequest(id, deadlineMs, key),
-    resultOf(reply) {
-      if (reply.op !== Op.keyTimeToLive) return undefined;
-      return reply.exists ? { remainingMs: reply.remainingMs } : null;
-    },
   };
 }
 

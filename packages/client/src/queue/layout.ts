@@ -5,7 +5,6 @@ import type { KeyValue } from "../model/key-value.js";
 import { extrasOf, isEmpty } from "./extras.js";
 import type { Extras } from "./extras.js";
 
-export { errorText } from "./failures.js";
 export { Layout, QUEUES_PREFIX, endOf } from "./keys.js";
 
 const DUE_DIGITS = 15;
