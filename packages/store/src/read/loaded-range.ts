@@ -12,7 +12,7 @@ import { isTimeLeft, scanTurn } from "./scan-turns.js";
 import type { Version } from "../record/version.js";
 
 const KEYS_PER_TURN = 256;
-const READ_AHEAD_BYTES = 64 * 1024;
+const FORWARDS = { reverse: false, highWaterMarkBytes: 64 * 1024 };
 
 /** A key that existed when the range was loaded. */
 export interface LoadedKey extends Omit<KeyValue, "value"> {
@@ -51,11 +51,7 @@ export async function loadLease(
   lease: number,
 ): Promise<LoadedRange> {
   const { database, queue, latest } = source;
-  const iterator = database.iterator({
-    ...attachedTo(lease),
-    reverse: false,
-    highWaterMarkBytes: READ_AHEAD_BYTES,
-  });
+  const iterator = database.iterator({ ...attachedTo(lease), ...FORWARDS });
   const versionsByKey = new Map<string, Version>();
   const add = (key: Buffer): void => {
     const version = latest.get(key);
@@ -105,11 +101,7 @@ export async function keysOfLease(
   };
   for (const recordKey of queue.attachedTo(lease))
     if (!tryAdd(userKeyOf(recordKey))) return { keys: toKeys(names), more: true };
-  const iterator = database.iterator({
-    ...attachedTo(lease),
-    reverse: false,
-    highWaterMarkBytes: READ_AHEAD_BYTES,
-  });
+  const iterator = database.iterator({ ...attachedTo(lease), ...FORWARDS });
   try {
     for (;;) {
       const records = await iterator.nextv(KEYS_PER_TURN);
