@@ -4,16 +4,14 @@
  */
 export type * from "./history.js";
 export { HistoryError } from "./errors.js";
-export { HistoryRecorder } from "./recorder.js";
-export type { Answer, Invocation } from "./recorder.js";
+export * from "./recorder.js";
 export { HistoryParser, formatHistory, parseHistory } from "./history-lines.js";
 export { validateHistory } from "./validate.js";
 export type { Model } from "./model.js";
 export { registerModel } from "./models/register.js";
 export { kvModel } from "./models/kv.js";
 export { stringModel } from "./models/string.js";
-export { checkLinearizability } from "./linearizability.js";
-export type { CheckOptions, LinearizabilityResult } from "./linearizability.js";
+export * from "./linearizability.js";
 export { describeViolation } from "./report.js";
 export { describeOperation, summarize } from "./summarize.js";
 export { checkListAppend } from "./transactions/list-append.js";

@@ -21,14 +21,7 @@ export type {
 } from "@raftkv/protocol/model";
 export { decode, encodeInto, encodedSize, stampIn } from "./command/command-codec.js";
 export type { DecodedCommand } from "./command/command-codec.js";
-export {
-  CatalogFormatError,
-  CommandFormatError,
-  CommandTooLargeError,
-  InvalidCommandError,
-  NewerFormatError,
-  MetadataFormatError,
-} from "./errors.js";
+export * from "./errors.js";
 export type { Alarm } from "./state/alarms.js";
 export { backupNoteIn } from "./state/backup-note.js";
 export type { DueKey, ExpiringKeys } from "./state/expiring-keys.js";
@@ -53,19 +46,16 @@ export { DEFAULT_SETTINGS, DEFAULT_STREAMS_MAX } from "./state/settings.js";
 export type { Settings } from "./state/settings.js";
 export { StateMachine } from "./state-machine.js";
 export type { CommittedEntry, HashPoint } from "./state-machine.js";
-export { validateCommand } from "./command/validate-command.js";
-export type { CommandLimits } from "./command/validate-command.js";
+export * from "./command/validate-command.js";
 export { ByteReader } from "./bytes/byte-reader.js";
 export { ByteWriter } from "./bytes/byte-writer.js";
 export { readResult, writeResult } from "./command/result-codec.js";
 export { needsUser } from "./auth/authorize-entry.js";
 export type { Rights } from "./auth/rights.js";
-export { MEMBER_USER, ROOT, Users } from "./auth/users.js";
-export type { User, UsersView } from "./auth/users.js";
+export * from "./auth/users.js";
 export type { Secret, UsersChange } from "./auth/users-change.js";
 export { DUE_MARKS_FROM, HANDLES_FROM, dueTimeOf } from "./state/lease-numbers.js";
 export { splitLabel } from "./history/authors.js";
 export type { ClientRef } from "./history/authors.js";
 export type { Viewer } from "./history/stamps.js";
-export { Holdings, clientHolder, ownerOfHolder, userHolder } from "./quotas/holdings.js";
-export type { Holder, HoldingsView } from "./quotas/holdings.js";
+export * from "./quotas/holdings.js";

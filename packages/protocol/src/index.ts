@@ -15,17 +15,7 @@ export { ProtocolError, RaftKvError, type EndpointReport, type LeaderHint } from
 export { HEAD_BYTES_MAX, withHead, type PackedFrame } from "./wire/frame-writer.js";
 export { ownBytes } from "./wire/own-bytes.js";
 export { LinkProgress } from "./link-progress.js";
-export {
-  DEADLINE_MS_MAX,
-  DEFAULT_LIMITS,
-  FENCE_BYTES_MAX,
-  REQUEST_OVERHEAD_BYTES,
-  STREAM_NAME_BYTES_MAX,
-  TTL_MS_MAX,
-  TXN_DEPTH_MAX,
-  checkLimits,
-  type Limits,
-} from "./limits.js";
+export * from "./limits.js";
 export {
   AS_MEMBER_HEADER,
   CLIENT_PATH,
@@ -88,14 +78,7 @@ export type * from "./reply/reply.js";
 export * from "./reply/reply-encode.js";
 export type { WireReply, WireRequest } from "./op.js";
 export { decodeNodeFrame, type NodeFrame } from "./reply/reply-decode.js";
-export {
-  CERTIFICATE_REFUSED,
-  explained,
-  isHangUp,
-  tlsFaultOf,
-  tlsFaultOfAnswer,
-  type TlsFault,
-} from "./tls/tls-fault.js";
+export * from "./tls/tls-fault.js";
 export type * from "./model.js";
 export { leaseOfId, shownLease } from "./lease-numbers.js";
 export * from "./stream/chunk.js";
@@ -122,7 +105,6 @@ export {
 export { ByteQueue } from "./wire/byte-queue.js";
 export { byLoad, loadBetween, usageReply, usageRequest } from "./cluster/usage.js";
 export type { ClientLoad, ClientLoads, UsageFigures, WireUsage } from "./cluster/usage.js";
-export type { ListPageRequest, QuotaChangeRequest, UsageRequest } from "./request/request.js";
 export { OP_KINDS, opNamesOf } from "./op-kinds.js";
 export { WORDING } from "./wording.js";
 export {
@@ -145,7 +127,6 @@ export type {
   QuotaStatus,
 } from "./cluster/quotas.js";
 export { quotaMessage, sharingMessage } from "./cluster/quota-messages.js";
-export { HELD_KINDS, byHoldings, holdersTogether } from "./cluster/holders.js";
-export type { HeldKind, HolderRow } from "./cluster/holders.js";
+export * from "./cluster/holders.js";
 export { LEASE_DIGITS, namesLease } from "./lock-keys.js";
 export { byteString, isCount } from "./wire/values.js";

@@ -24,8 +24,7 @@ export {
   StoreOpenError,
   invariant,
 } from "./bytes/errors.js";
-export { fileSystemSpace } from "./disk/file-system-space.js";
-export type { FileSystemSpace } from "./disk/file-system-space.js";
+export * from "./disk/file-system-space.js";
 export type { KeyRange } from "@raftkv/base";
 export type { Change, KeyValue } from "./record/key-value.js";
 export { isUnreadable, levelFailure } from "./disk/level-failure.js";
@@ -39,21 +38,17 @@ export { EtcdTrailer } from "./snapshot/etcd-trailer.js";
 export { SnapshotDamagedError } from "./snapshot/snapshot-chunk.js";
 export { SnapshotFileError, SnapshotFileParser, encodeAbout } from "./snapshot/snapshot-file.js";
 export type { SnapshotAbout } from "./snapshot/snapshot-file.js";
-export { inspectSnapshot } from "./snapshot/snapshot-inspect.js";
-export type { SnapshotInspection } from "./snapshot/snapshot-inspect.js";
-export { discardSnapshot, installSnapshot, settleSnapshot } from "./snapshot/snapshot-install.js";
-export type { LogBegin } from "./snapshot/snapshot-install.js";
+export * from "./snapshot/snapshot-inspect.js";
+export * from "./snapshot/snapshot-install.js";
 export type { SnapshotReader } from "./snapshot/snapshot-reader.js";
-export { receiveSnapshot } from "./snapshot/snapshot-writer.js";
-export type { SnapshotWriter } from "./snapshot/snapshot-writer.js";
+export * from "./snapshot/snapshot-writer.js";
 export { collectState } from "./checkpoint/metadata.js";
 export { Store } from "./store.js";
 export type { AttachedGroup } from "./attached-group.js";
 export type { Past } from "./read/past.js";
 export type { Stamp } from "./record/stamp.js";
 export type { Version } from "./record/version.js";
-export { parseFsmSyncMode } from "./sync-mode.js";
-export type { FsmSyncMode } from "./sync-mode.js";
+export * from "./sync-mode.js";
 export { isCopyChunk } from "./copy/copy-chunk.js";
 export type { CopyReader } from "./copy/copy-reader.js";
 export { CopyWriter } from "./copy/copy-writer.js";
