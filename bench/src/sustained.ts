@@ -34,8 +34,9 @@ const CLUSTERS: readonly {
     data: { clients: 256, keys: 100_000, valueBytes: 256 },
     history: COMPACTED,
     loads: [
+      // The gets come first, because the flood leaves a history that is still being compacted.
+      ["gets", { operation: "get", ...BRIEF, warmupSeconds: 5 }],
       ["small", FLOOD],
-      ["gets", { operation: "get", ...BRIEF }],
     ],
   },
   { data: LARGE, history: COMPACTED, loads: [["large", FLOOD]] },

@@ -8,7 +8,7 @@ const SUSTAINED_SECONDS_MIN = 60;
 
 /** Returns the reasons why the results are not a complete and sound measurement of one build. */
 export function flawsOf(results: PageResults): string[] {
-  const { distance, failover, heavy, large, light, sizes, sustained } = results;
+  const { distance, failover, heavy, large, light, returning, sizes, sustained } = results;
   const names = Object.keys(results) as (keyof PageResults)[];
   const flaws = names.flatMap((name) => (results[name] === null ? [`${name} has no results`] : []));
   const builds = new Map<string, string[]>();
@@ -32,6 +32,9 @@ export function flawsOf(results: PageResults): string[] {
     "failover lacks etcd": failover?.trials.some(({ side }) => side === "etcd"),
     "failover has a trial without a write": failover?.trials.every(
       ({ outage }) => outage.firstAckMicros >= 0,
+    ),
+    "returning has a round in which the member did not catch up": returning?.runs.every(
+      ({ caughtUpSeconds, scene }) => scene !== "small" || caughtUpSeconds !== null,
     ),
     "large lacks etcd": large?.samples.some(({ title }) => title.startsWith("etcd")),
     "distance lacks etcd": distance?.samples.some(({ side }) => side === "etcd"),

@@ -4,6 +4,7 @@ import type { Values } from "@raftkv/kit";
 import { DIRECTORY, EXIT_FAILED, OUT, runCommand, someOf } from "../command.js";
 import { describeThisRun } from "../machine.js";
 import { Progress } from "../progress.js";
+import { EQUAL_TIMEOUT_MS } from "../report/failover-table.js";
 import { saveResults } from "../report/files.js";
 import { plainTable } from "../report/plain.js";
 import { returningTable } from "../report/returning-table.js";
@@ -48,6 +49,7 @@ async function main(options: Values<typeof OPTIONS>, signal: AbortSignal): Promi
           nodes: 3,
           signal,
           historySeconds: scene.historySeconds,
+          electionTimeoutMs: EQUAL_TIMEOUT_MS,
           profileDirectory: null,
         };
         const figures = await withSide(side, start, (running) =>

@@ -28,7 +28,7 @@ export const SCENES = {
     title: "3,000 puts of 1 KiB a second, away for 30 s",
     load: { clients: 256, keys: 100_000, ratePerSecond: 3_000, valueBytes: 1_024 },
     historySeconds: 3_600,
-    at: { kill: 3, start: 33, secondKill: 43, end: 46 },
+    at: { kill: 3, start: 33, secondKill: 45, end: 48 },
     second: "follower",
     isHeadline: true,
   },
