@@ -20,7 +20,7 @@ function moduleUrl(/** @type {string} */ path) {
 }
 
 /** Most commands never call these built-in modules, which take a millisecond or more each to load. */
-const RARELY_USED = /^(?:node:)?(?:assert|child_process|crypto|dgram|https|tls)$/;
+const RARELY_USED = /^(?:node:)?(?:child_process|crypto|dgram|https|tls)$/;
 
 function atFirstUse(/** @type {string} */ id) {
   const load = () => requireInstalled(id);

@@ -66,8 +66,10 @@ const holders = defineCall({
   takes: {},
   async run(user) {
     user.admit("root");
-    const refusal = await conditionOf(user.service).whenReplayed();
-    if (refusal !== null) throw Refusal.of(refusal);
+    // The quotas are read as a serializable get is, so only a start holds them up (C30).
+    const condition = conditionOf(user.service);
+    const refusal = condition.calls === "later" ? await condition.whenReplayed() : null;
+    if (refusal !== null && condition.calls === "later") throw Refusal.of(refusal);
     const answers = await holdersOf(user.service);
     const rows = answers.flatMap(({ answer }) => answer?.holders ?? []);
     const quotas = (user.service.data()?.machine.sharing.quotas() ?? []).map((quota) => ({

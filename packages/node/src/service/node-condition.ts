@@ -125,11 +125,12 @@ export class NodeCondition {
 
   /** Waits until a restarted node has applied its own log again. Returns a refusal if it cannot do so in time (S3). */
   async whenReplayed(): Promise<RequestRefusal | null> {
-    const { options, serving } = this.#facts;
+    const { formation, options, serving } = this.#facts;
     const endMs = performance.now() + options.requestTimeoutMs;
     // A node that has given up waiting for a leader replays its log after "starting".
     while (this.calls === "later" || (this.calls === "all" && serving()?.group.isReplayDue === true)) {
-      if (this.calls === "all" && serving()?.group.leader === null) return CANNOT_REPLAY;
+      if (this.calls === "all" && serving()?.group.leader === null)
+        return formation.refusal === null ? CANNOT_REPLAY : unavailable(this.whyNot);
       if (performance.now() >= endMs) return this.calls === "later" ? unavailable(this.whyNot) : NOT_REPLAYED;
       await delay(POLL_MS);
     }

@@ -100,8 +100,8 @@ export const AVAILABILITY_MUTANTS: readonly Mutant[] = [
     rule: "S3",
     says: "a restarted member without a leader answers from its checkpoint",
     file: "node/src/service/node-condition.ts",
-    original: "return CANNOT_REPLAY",
-    replacement: "return (void CANNOT_REPLAY, null)",
+    original: "? CANNOT_REPLAY",
+    replacement: "? (void CANNOT_REPLAY, null)",
     tests: ["packages/etcd/test/services/starting.sim.test.ts"],
   },
   {
