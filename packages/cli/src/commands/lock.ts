@@ -80,10 +80,9 @@ async function run(context: Context, argv: LockArguments, afterDashes: readonly 
       throw new CliError("LOCK_HELD", EXIT.refused, `lock ${JSON.stringify(name)} is held by another client`);
     }
     // A failed release is only a warning, because the lock expires with its lease.
-    const release = (): Promise<void> =>
-      lock.release().catch((error: unknown) => {
-        context.err.write(`warning: the lock was not released: ${(error as Error).message}\n`);
-      });
+    const warn = (error: unknown): void =>
+      void context.err.write(`warning: the lock was not released: ${(error as Error).message}\n`);
+    const release = (): Promise<void> => lock.release().catch(warn);
     const giveUp = async (error: unknown): Promise<never> => {
       await release();
       throw error;
@@ -95,17 +94,20 @@ async function run(context: Context, argv: LockArguments, afterDashes: readonly 
       marginMs: (ttlSeconds * 1000 * marginPercent) / 100,
       isCommandOnly: argv.commandOnly,
     });
-    if (lock.signal.aborted || wasStalled) {
-      const message = (lock.signal.reason as Error | undefined)?.message ?? "raftkv stood still for too long";
-      const said = `the lock was lost while ${command[0]} was running (it exited with ${code}): ${message}`;
-      throw new CliError("LOCK_LOST", EXIT.refused, said);
-    }
+    const lost = (why: string): CliError => {
+      const said = `the lock was lost while ${command[0]} was running (it exited with ${code}): ${why}`;
+      return new CliError("LOCK_LOST", EXIT.refused, said);
+    };
+    if (lock.signal.aborted || wasStalled)
+      throw lost((lock.signal.reason as Error | undefined)?.message ?? "raftkv stood still for too long");
     await reservation?.handOver(() =>
       context.err.write(
         `${command[0]} has ended; others wait for the lock, so raftkv holds it until --at-least has passed\n`,
       ),
     );
-    await release();
+    // A short job ends before a renewal would find the key deleted. A loss during the handover came after the job.
+    const cause = await (lock.signal.aborted ? release() : lock.releaseAndJudge(warn));
+    if (cause) throw lost(cause.message);
     return code;
   });
 }

@@ -151,6 +151,25 @@ describe("raftkv lock", () => {
     await held.release();
   });
 
+  for (const how of ["key is deleted", "lease is revoked"])
+    it(`exits with 5 if its ${how} and the command ends before the next renewal (C23)`, async () => {
+      const name = `short-${how.slice(0, 3)}`;
+      const script = `: >${name}-held; until [ -e ${name}-end ]; do sleep 0.05; done`;
+      const holder = lock(name, "--ttl", "1h", "--", "sh", "-c", script);
+      await until("it is held", () => (existsSync(join(cwd(), `${name}-held`)) ? true : null));
+      const [entry] = (await client.getRange({ prefix: `${name}/` })).entries;
+      await (how === "key is deleted"
+        ? client.delete(entry?.key ?? "")
+        : client.revokeLease(entry?.lease ?? 0));
+      writeFileSync(join(cwd(), `${name}-end`), "");
+      const { code, err } = await holder;
+      expect([code, err.includes("(it exited with 0)"), err.includes("LOCK_LOST")], err).to.deep.equal([
+        5,
+        true,
+        true,
+      ]);
+    });
+
   it("sends SIGTERM to the command when the lock is lost, and exits with 5 despite --skip-code", async () => {
     const script = 'trap ": >told; exit 0" TERM; : >held; while :; do sleep 0.05; done';
     const holder = lock("lost", "--ttl", "5s", "--no-wait", "--skip-code", "0", "--", "sh", "-c", script);

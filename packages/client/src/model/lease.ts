@@ -146,10 +146,10 @@ export class Lease {
   }
 
   /** @internal Revokes the lease under a lock, and returns why the lock may have had another holder, or null (C23). */
-  async releaseAndJudge(): Promise<Error | null> {
+  async releaseAndJudge(onFailure?: (error: unknown) => void): Promise<Error | null> {
     const [isFirst, isOverdue] = [!this.#isReleased, this.#clock.now() >= this.#expiresAtMs];
     // If the lease cannot be revoked, it expires.
-    const deleted = await this.#release(NO_OPTIONS).catch(() => null);
+    const deleted = await this.#release(NO_OPTIONS).catch(onFailure ?? (() => {}));
     const reason = this.signal.reason as RaftKvError | undefined;
     // The lease of a closed client lasts for the rest of its TTL.
     if (reason !== undefined) return reason.code !== "CLOSED" || isOverdue ? reason : null;

@@ -81,6 +81,11 @@ export class Lock {
     await this.#entry.lease.release(`lock ${JSON.stringify(this.name)}`, options);
   }
 
+  /** @internal Releases the lock, and returns why it may have had another holder, or null (C23). */
+  releaseAndJudge(onFailure?: (error: unknown) => void): Promise<Error | null> {
+    return this.#entry.lease.releaseAndJudge(onFailure);
+  }
+
   /** Releases the lock. A failure is ignored, as it would hide the work's outcome, and the lease expires anyway. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.release().catch(() => {});
@@ -139,8 +144,7 @@ export async function withLock<T>(
   if (options.wait === false) {
     throw invalid("withLock() waits for the lock: lock() takes `wait: false`");
   }
-  const entry = await waitForLock(client, name, options);
-  const lock = new Lock(name, entry);
+  const lock = new Lock(name, await waitForLock(client, name, options));
   let outcome: { readonly result: T } | { readonly abort: unknown };
   try {
     outcome = { result: await work(lock) };
@@ -154,7 +158,7 @@ export async function withLock<T>(
     }
     outcome = { abort: error };
   }
-  const cause = await entry.lease.releaseAndJudge();
+  const cause = await lock.releaseAndJudge();
   if (cause === null) {
     if ("abort" in outcome) throw outcome.abort;
     return outcome.result;
