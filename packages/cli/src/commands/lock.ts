@@ -100,14 +100,21 @@ async function run(context: Context, argv: LockArguments, afterDashes: readonly 
     };
     if (lock.signal.aborted || wasStalled)
       throw lost((lock.signal.reason as Error | undefined)?.message ?? "raftkv stood still for too long");
-    await reservation?.handOver(() =>
+    // A short job ends before a renewal would find the key deleted, so the release has to tell.
+    if (reservation === null) {
+      const cause = await lock.releaseAndJudge(warn);
+      if (cause !== null) throw lost(cause.message);
+      return code;
+    }
+    // Here the release may come much later, and deleting the keys meanwhile is the way to end the reservation.
+    const own = await client.get(lock.key).catch(() => undefined);
+    if (own === null && lock.remainingMs > 0) await giveUp(lost("its key was deleted"));
+    await reservation.handOver(() =>
       context.err.write(
         `${command[0]} has ended; others wait for the lock, so raftkv holds it until --at-least has passed\n`,
       ),
     );
-    // A short job ends before a renewal would find the key deleted. A loss during the handover came after the job.
-    const cause = await (lock.signal.aborted ? release() : lock.releaseAndJudge(warn));
-    if (cause) throw lost(cause.message);
+    await release();
     return code;
   });
 }

@@ -151,13 +151,19 @@ describe("raftkv lock", () => {
     await held.release();
   });
 
-  for (const how of ["key is deleted", "lease is revoked"])
-    it(`exits with 5 if its ${how} and the command ends before the next renewal (C23)`, async () => {
-      const name = `short-${how.slice(0, 3)}`;
+  for (const [at, [how, ...flags]] of [
+    ["key is deleted"],
+    ["lease is revoked"],
+    ["key is deleted", "--at-least=1h"],
+  ].entries())
+    it(`exits with 5 if its ${[how, ...flags].join(" under ")} and the command ends before the next renewal (C23)`, async () => {
+      const name = `short-${at}`;
       const script = `: >${name}-held; until [ -e ${name}-end ]; do sleep 0.05; done`;
-      const holder = lock(name, "--ttl", "1h", "--", "sh", "-c", script);
+      const holder = lock(name, "--ttl", "1h", ...flags, "--", "sh", "-c", script);
       await until("it is held", () => (existsSync(join(cwd(), `${name}-held`)) ? true : null));
-      const [entry] = (await client.getRange({ prefix: `${name}/` })).entries;
+      const [entry] = (await client.getRange({ prefix: `${name}/` })).entries.toSorted(
+        (a, b) => a.createRevision - b.createRevision,
+      );
       await (how === "key is deleted"
         ? client.delete(entry?.key ?? "")
         : client.revokeLease(entry?.lease ?? 0));
@@ -169,6 +175,22 @@ describe("raftkv lock", () => {
         true,
       ]);
     });
+
+  it("exits with the command's code if the keys are deleted after it has ended, to end --at-least early", async () => {
+    const first = await client.lock("early");
+    const holder = lockProcess("early", "--ttl", "1h", "--at-least", "1h", "--", "true");
+    const stand = (count: number) =>
+      until(`${count} are in line`, async () => (await client.count({ prefix: "early/" })) === count);
+    await stand(2);
+    // This waiter is ahead of the reservation, so the holder stays.
+    const waiter = client.lock("early");
+    await stand(3);
+    await first.release();
+    await until("it stays", () => holder.output().includes("others wait"));
+    await client.delete({ prefix: "early/" });
+    await (await waiter).release();
+    expect(await holder.ended(), holder.output()).to.equal(0);
+  });
 
   it("sends SIGTERM to the command when the lock is lost, and exits with 5 despite --skip-code", async () => {
     const script = 'trap ": >told; exit 0" TERM; : >held; while :; do sleep 0.05; done';
