@@ -1,4 +1,4 @@
-// Runs each script of jobs/scripts.ts alone, under 0.7.0 and under this build. It compares which programs survive, which
+// Runs each script of jobs/scripts.ts alone, under the last release and under this build. It compares which programs survive, which
 // signals they get, and which of them the lock waits for.
 import { spawnSync } from "node:child_process";
 import { PATIENCE_MS, byTier, skipFor } from "@raftkv/kit";
@@ -10,7 +10,7 @@ import { releasedBuild, whyNoReleasedBuild } from "./from-history.js";
 import { ENDINGS, SCRIPTS } from "./jobs/scripts.js";
 import type { Ending, Script } from "./jobs/scripts.js";
 import { Trial } from "./jobs/trial.js";
-import type { Place } from "./jobs/trial.js";
+import type { Outcome, Place } from "./jobs/trial.js";
 import { RELEASES } from "./releases.js";
 
 const RELEASE = RELEASES[11];
@@ -37,7 +37,9 @@ describe(`a script runs under this build as under ${RELEASE.version}, and its da
     const under = (build: Build | null) => new Trial(place, script, ending, build).outcome();
     const [alone, before, today] = await Promise.all([under(null), under(released), under(TODAY)]);
     const all = `${title}: ${JSON.stringify({ alone, before, today })}`;
-    expect(today, all).to.deep.equal(before);
+    // The changelog names one difference: a job is killed before its lost lock expires, and is not waited for.
+    const killed = JSON.parse(JSON.stringify(before).replaceAll('"holds"', '"ends"')) as Outcome;
+    expect(today, all).to.deep.equal(ending === "a lost lock" ? killed : before);
     if (ending === "a normal end") expect(today.code, all).to.equal(alone.code);
     for (const [name, fate] of Object.entries(today.programs)) {
       if (name === "daemon") expect(fate, all).to.deep.equal(alone.programs[name]);

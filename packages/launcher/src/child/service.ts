@@ -2,6 +2,9 @@ import { catchesSigterm, idOf, isForeground, isShell, stackPointerOf } from "../
 import type { ProcessRow } from "../base/process-table.js";
 import type { Job } from "./job.js";
 
+/** A lost lock leaves a job only 750 ms by default, so a shell then gets no more than this to pass SIGTERM on. */
+const HURRIED_MS = 200;
+
 /** Tells whether a process has a signal already, because the sender did not address raftkv alone. */
 export type HasSignal = (row: ProcessRow) => boolean;
 
@@ -65,6 +68,7 @@ export class Service {
   continueStop(isGraceOver = false): boolean {
     if (this.#present === null) return false;
     let wasHeldUp = false;
+    if (this.#job.isHurried) this.#halfTimeMs = Math.min(this.#halfTimeMs, performance.now() + HURRIED_MS);
     const isHalfOver = performance.now() >= this.#halfTimeMs;
     // A raftkv that has lost its lock grants no second grace period.
     const isLate = isGraceOver || (isHalfOver && this.#job.isHurried);
@@ -97,8 +101,11 @@ export class Service {
     this.#mainIsShell = rows.some(({ pid }) => pid === this.#job.identity.pid && isShell(pid));
   }
 
+  /** Once a lock is lost, orphans do not wait for the main process: `su` lingers for longer than the margin. */
   #isHead(row: ProcessRow, rows: readonly ProcessRow[]): boolean {
-    const main = this.#job.identity.pid;
-    return row.pid === main || !rows.some(({ pid }) => pid === main || pid === row.parent);
+    const { identity, isHurried } = this.#job;
+    const shields = ({ pid }: ProcessRow): boolean =>
+      pid === row.parent || (pid === identity.pid && !isHurried);
+    return row.pid === identity.pid || !rows.some(shields);
   }
 }
