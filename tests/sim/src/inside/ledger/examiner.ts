@@ -60,14 +60,14 @@ export class Examiner {
   async write(
     command: object,
     send: () => Promise<unknown>,
-    view: (result: CommandResult) => object = (result) => ({ ...result, kind: undefined }),
+    view: (result: CommandResult, index: number) => object = (result) => ({ ...result, kind: undefined }),
   ): Promise<Step | null> {
     const from = this.#ledger.steps.length;
     const answer = await this.ask("write", send);
     if (answer === undefined) return null;
     const steps = this.#ledger.steps.slice(from).filter((step) => agrees(command, step.command));
-    const answers = steps.map(({ result }) => {
-      if (result?.kind !== "refused") return view(result as CommandResult);
+    const answers = steps.map(({ index, result }) => {
+      if (result?.kind !== "refused") return view(result as CommandResult, index);
       const { floor, lease, next: nextSeq } = result.facts;
       return { code: result.code, floor, lease, nextSeq };
     });

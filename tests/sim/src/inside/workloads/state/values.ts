@@ -102,17 +102,19 @@ export async function writeValue(run: History, client: Client): Promise<unknown>
       ),
     update,
     async () => {
-      let seen: number | null = null;
       const take = (): Promise<object> =>
         inner
           .stm(async (tx) => {
-            seen = await values.in(tx).get(name);
+            const seen = await values.in(tx).get(name);
             values.in(tx).delete(name);
-            return { succeeded: true };
+            return { succeeded: true, seen: JSON.stringify(seen) };
           })
           .catch(unlessInvalid);
-      const step = await examiner.write({ then: [del(key).op] }, take, succeeded);
-      checkRead(run, step, key, seen === null ? null : String(seen));
+      // Two clients may take one key at once, so only what each has read tells their entries apart.
+      await examiner.write({ then: [del(key).op] }, take, (result, index) => ({
+        ...succeeded(result),
+        seen: textAt((run.ledger.steps[index - 1] as Step).keys, key) ?? "null",
+      }));
     },
     () =>
       examiner.write(
