@@ -33,6 +33,7 @@ const RUNS = [
   ["appender", "none", 3],
   ["stream", "member", 10],
   ["queue", "none", 20],
+  ["ordered-jobs", "none", 10],
 ] as const;
 /** Every change of the code gives the seeds other runs, so there are far more of them than are usually needed. */
 const SEEDS_MAX = 150;

@@ -7,6 +7,7 @@ import { until } from "@raftkv/kit";
 import { recordsOf } from "@raftkv/kit/model";
 import { pause } from "@raftkv/kit/sim";
 import { Examiner, all, judgedAtOnce } from "../ledger/examiner.js";
+import { tendKeys } from "./idle-keys.js";
 import { waitForJobs } from "./job-waits.js";
 import type { Stage, Workload } from "./workload.js";
 
@@ -59,6 +60,7 @@ export const orderedJobs: Workload = {
     }
     operate(part(), await stage.load.client());
     waitForJobs(part(), await stage.load.client());
+    tendKeys(part(), await stage.load.client());
   },
   async finish(stage, whole) {
     const [run, { client, queue }] = [RUNS.get(stage.load) as Run, open(whole)];

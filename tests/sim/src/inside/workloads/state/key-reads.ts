@@ -75,21 +75,28 @@ function readSelection({ examiner, ledger, random, requests }: History, client: 
   }
   if (skipStreams && random.chance(0.3)) {
     const prefix = random.pick([PREFIX, `${PREFIX}a`, `${PREFIX}b/`]);
+    const page = random.chance(0.5)
+      ? {}
+      : { limit: random.between(1, 3), after: `${prefix}${random.pick(["a", "a/", "b"])}` };
     const level = expected(get({ prefix }), ({ entries }, at) => {
       const names = entries.map(({ key }) =>
         Buffer.from(key).toString().slice(prefix.length).replace(/\/.*/, "/"),
       );
+      const rest = [...new Set(names)]
+        .map((name) => ({ key: prefix + name, isFolder: name.endsWith("/") }))
+        .filter(({ key }) => key > (page.after ?? ""));
       return {
         revision: at,
-        entries: [...new Set(names)].map((name) => ({ key: prefix + name, isFolder: name.endsWith("/") })),
+        entries: rest.slice(0, page.limit),
+        more: rest.length > (page.limit ?? Infinity),
       };
     });
     // A later page fails if its revision has been compacted meanwhile.
     const send = () =>
-      client.list(prefix, options).catch((error: unknown) => {
+      client.list(prefix, { ...options, ...page }).catch((error: unknown) => {
         throw isRefusal(error) ? new NothingDone() : error;
       });
-    return examiner.read({ list: prefix, ...options }, send, level, since(isStale || revision > 0));
+    return examiner.read({ list: prefix, ...options, ...page }, send, level, since(isStale || revision > 0));
   }
   // Few of the drawn ranges span the stream, and only a small page is likely to end in it.
   const meetsStream = skipStreams && random.chance(0.6);

@@ -1,0 +1,36 @@
+// An operator looks at, stops, restarts and removes the keys of an ordered queue that has no worker. Nobody else uses
+// that queue, so every answer is known in advance (C35).
+import type { Client } from "@raftkv/client";
+import { Examiner, all } from "../ledger/examiner.js";
+import type { Stage } from "./workload.js";
+
+const NAME = "idle-keys";
+
+export function tendKeys(stage: Stage, client: Client): void {
+  const examiner = new Examiner(NAME, stage);
+  let count = 0;
+  stage.load.loop(stage.random, 2_000, async () => {
+    await examiner.ask("write", () => tend(client, `${NAME}-${(count += 1)}`));
+  });
+}
+
+async function tend(client: Client, name: string): Promise<void> {
+  const queue = client.orderedQueue<number>(name);
+  const demand = async (what: string, answers: boolean[], expected: string): Promise<void> => {
+    const keys = (await all(queue.keys())).map(({ data, items, key, state }) =>
+      [key, items, state, data].join(" "),
+    );
+    const actual = [...answers, ...keys].join();
+    if (actual !== expected)
+      throw new Error(`${what} in queue ${name} gives ${actual} instead of ${expected}`);
+  };
+  for (const [data, key] of ["a", "a/1", "a"].entries()) await queue.add(key, data);
+  await demand("a stop", [await queue.jobs.remove("a")], "true,a/1 1 waiting 1,a 2 stopped 0");
+  await demand(
+    "retry",
+    [await queue.retry("a"), await queue.retry("a"), await queue.retry("b")],
+    "true,false,false,a/1 1 waiting 1,a 2 waiting 0",
+  );
+  await demand("remove", [await queue.remove("a"), await queue.remove("a")], "true,false,a/1 1 waiting 1");
+  await demand("the last remove", [await queue.remove("a/1")], "true");
+}
