@@ -107,7 +107,7 @@ async function useKeysLeasesAndStreams(tour: Tour): Promise<void> {
   const lease = (await tour.must("lease grant 10m")).trim();
   await tour.runUntilPrinted(`lease keep-alive ${lease}`, /\S/);
   await tour.mustEach("auth status", "auth whoami", "routes list", "member list", "snapshot save backup");
-  await tour.mustEach("kv put k 1", "kv get k", "kv incr k", "kv range");
+  await tour.mustEach("kv put k 1", "kv get k", "kv incr k", "kv range", "kv ls");
   await tour.must('kv txn < {"then":[{"op":"get","key":"k"}]}');
   await tour.mustEach(`lease ttl ${lease}`, "lease list", `lease revoke ${lease}`);
   await tour.mustEach("stream append s < a\nb\n", "stream read s", "stream list", "stream info s");

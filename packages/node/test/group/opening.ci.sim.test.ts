@@ -199,15 +199,17 @@ describe("a cluster that is restored from one backup again and again (B9)", () =
       for (let step = 0; step < byTier(4, 8); step += 1) {
         restartEmpty(cluster, ...cluster.names);
         const leader = await firstLeader(cluster);
-        const client = await cluster.connect({ sessions: false, timeoutMs: 60_000 });
-        const early = client.put("early", "value").catch(() => null);
+        const eager = await cluster.connect({ sessions: false, timeoutMs: 60_000 });
+        const early = eager.put("early", "value").catch(() => null);
         await cutPowerAt(cluster, leader, appliedIndex + step, true);
         await cluster.start();
+        // The first client may not know yet that its connection went down with the power.
+        const client = await cluster.connect({ timeoutMs: 60_000 });
         const revisions = [(await early)?.revision ?? Infinity, (await client.put("late", "value")).revision];
         expect(Math.min(...revisions), `at step ${step}`).to.be.above(highest);
         expect(await codeOf(client.get("kept", { revision: kept + 1 }))).to.equal("COMPACTED");
         highest = (await client.put("last", "value")).revision;
-        await client.close();
+        await Promise.all([eager.close(), client.close()]);
       }
     }));
 });
