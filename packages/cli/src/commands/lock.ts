@@ -108,7 +108,11 @@ async function run(context: Context, argv: LockArguments, afterDashes: readonly 
     }
     // Here the release may come much later, and deleting the keys meanwhile is the way to end the reservation.
     const own = await client.get(lock.key).catch(() => undefined);
-    if (own === null && lock.remainingMs > 0) await giveUp(lost("its key was deleted"));
+    const isGone = own !== undefined && (own?.createRevision !== lock.token || own.lease === 0);
+    if (isGone && lock.msUntilExpiry > 0) {
+      await lock.releaseAndJudge(warn);
+      throw lost("its key was deleted or overwritten");
+    }
     await reservation.handOver(() =>
       context.err.write(
         `${command[0]} has ended; others wait for the lock, so raftkv holds it until --at-least has passed\n`,

@@ -155,6 +155,8 @@ describe("raftkv lock", () => {
     ["key is deleted"],
     ["lease is revoked"],
     ["key is deleted", "--at-least=1h"],
+    ["key is overwritten", "--at-least=1h"],
+    ["lease is revoked", "--at-least=1h"],
   ].entries())
     it(`exits with 5 if its ${[how, ...flags].join(" under ")} and the command ends before the next renewal (C23)`, async () => {
       const name = `short-${at}`;
@@ -164,9 +166,9 @@ describe("raftkv lock", () => {
       const [entry] = (await client.getRange({ prefix: `${name}/` })).entries.toSorted(
         (a, b) => a.createRevision - b.createRevision,
       );
-      await (how === "key is deleted"
-        ? client.delete(entry?.key ?? "")
-        : client.revokeLease(entry?.lease ?? 0));
+      if (how === "key is deleted") await client.delete(entry?.key ?? "");
+      else if (how === "key is overwritten") await client.put(entry?.key ?? "", "mine");
+      else await client.revokeLease(entry?.lease ?? 0);
       writeFileSync(join(cwd(), `${name}-end`), "");
       const { code, err } = await holder;
       expect([code, err.includes("(it exited with 0)"), err.includes("LOCK_LOST")], err).to.deep.equal([

@@ -2,9 +2,6 @@ import { catchesSigterm, idOf, isForeground, isShell, stackPointerOf } from "../
 import type { ProcessRow } from "../base/process-table.js";
 import type { Job } from "./job.js";
 
-/** A lost lock leaves a job only 750 ms by default, so a shell then gets no more than this to pass SIGTERM on. */
-const HURRIED_MS = 200;
-
 /** Tells whether a process has a signal already, because the sender did not address raftkv alone. */
 export type HasSignal = (row: ProcessRow) => boolean;
 
@@ -68,13 +65,14 @@ export class Service {
   continueStop(isGraceOver = false): boolean {
     if (this.#present === null) return false;
     let wasHeldUp = false;
-    if (this.#job.isHurried) this.#halfTimeMs = Math.min(this.#halfTimeMs, performance.now() + HURRIED_MS);
     const isHalfOver = performance.now() >= this.#halfTimeMs;
     // A raftkv that has lost its lock grants no second grace period.
     const isLate = isGraceOver || (isHalfOver && this.#job.isHurried);
+    // A lost lock may leave less than a second, and a foreground command has certainly had no signal from the trap.
+    const isForegroundDue = isHalfOver || this.#job.isHurried;
     const rows = this.#job.list();
     const isHeldUp = (row: ProcessRow): boolean =>
-      (isLate || (isHalfOver && this.#foreground.get(idOf(row)) === stackPointerOf(row.parent))) &&
+      (isLate || (isForegroundDue && this.#foreground.get(idOf(row)) === stackPointerOf(row.parent))) &&
       this.#present?.has(idOf(row)) === true &&
       rows.some((parent) => parent.pid === row.parent && this.#terminated.has(idOf(parent))) &&
       isShell(row.parent);

@@ -15,6 +15,8 @@ export interface Script {
   readonly under?: readonly Wrapper[];
   /** The innermost `--grace`, for a script whose programs raftkv alone must bring to an end. */
   readonly grace?: string;
+  /** The options with which `lock` leaves a job more time after a loss. */
+  readonly margin?: string;
   /** A command that must succeed on this machine. */
   readonly needs?: string;
 }
@@ -115,6 +117,8 @@ export const SCRIPTS: Readonly<Record<string, Script>> = {
     endings: TERM,
     under: ["lock", "config run", "register"],
     grace: "6s",
+    // The server passes for a background one, which waits for half of the grace even after a lost lock.
+    margin: "--ttl=20s --margin=40",
   },
   "a service that traps SIGTERM, with a server in the background": {
     text: "trap 'exit 9' TERM; ./act step & wait",

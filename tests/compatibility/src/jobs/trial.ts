@@ -70,7 +70,7 @@ export class Trial {
     const [id, under] = [basename(this.#dir), script.under ?? (["lock"] as const)];
     this.#lock = build !== null && under.includes("lock") ? `locks/${id}` : null;
     const operands = {
-      lock: this.#lock,
+      lock: `${this.#lock} ${script.margin ?? ""}`,
       register: `services/${id} here`,
       "config run": "shop/",
       "config watch": "shop/",
