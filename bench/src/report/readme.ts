@@ -101,11 +101,14 @@ function headlines({ failover, heavy, large, light, returning, sizes, sustained 
     ),
     lightCost("a get from the command line", " ms", "commandMs"),
     lightCost("an idle node's memory", " MiB", "idleMemory"),
-    cost("a node's memory under small puts", " MiB", (isSide) =>
-      sustained?.measurements.flatMap(({ servers, side, workload }) =>
-        workload === "small" && isSide(side) ? servers.peakResidentBytes / 1024 ** 2 : [],
-      ),
-    ),
+    cost("a node's memory after a minute of small puts", " MiB", (isSide) => {
+      const floods = sustained?.measurements.filter(
+        ({ side, workload }) => workload === "small" && isSide(side),
+      );
+      // Memory grows during a flood, so each round counts with its last measurement.
+      const lastByRound = new Map(floods?.map(({ round, servers }) => [round, servers.peakResidentBytes]));
+      return [...lastByRound.values()].map((bytes) => bytes / 1024 ** 2);
+    }),
   ];
 }
 
