@@ -12,6 +12,7 @@ export const RECORDED = [
   "0.10.0",
   "0.11.0",
   "0.12.0",
+  "0.13.0",
 ].map((version) => ({
   version,
   archive: join(ROOT, "tests", "compatibility", "carried", version, "backup.tar.gz"),
