@@ -124,6 +124,9 @@ describe("authentication on three members, some of which lag", () => {
         { kind: "userPassword", name: "root", password: Buffer.from("pw") },
         { kind: "disable" },
       );
+      // A leader's handover would leave an entry beyond its checkpoint, and it would then save for nobody (S3).
+      await cluster.stop("n3");
+      await cluster.start("n3");
       await cluster.settled();
       await cluster.stop("n3");
       await change(cluster, ENABLE);
