@@ -43,7 +43,10 @@ export function whyWritten(
   );
   return writer === undefined
     ? null
-    : lives(`cluster ${writer.clusterId} still writes to its backup, so it may only be cut off from here`);
+    : lives(
+        `cluster ${writer.clusterId} still writes to its backup, so it may only be cut off from here. ` +
+          "If it has only just lost its majority, run this again: its leader writes once more as it steps down",
+      );
 }
 
 /** Returns an obstacle that is certain. */
