@@ -34,8 +34,9 @@ const FAULTS: Record<string, (holder: Holder) => unknown> = {
   "is cut off during its --grace": (holder) => askToStop(holder).then(holder.cut),
   "is stalled during its --grace": (holder) => askToStop(holder).then(() => stall(holder)),
 };
-/** The long run makes 50 trials with the default TTL and margin. */
-const [TRIALS, OPTIONS] = byTier<[number, string[]]>([1, ["--ttl=3s", "--margin=50"]], [10, []]);
+const WIDE_MARGIN = ["--ttl=3s", "--margin=50"];
+/** The long run adds 50 trials with the default TTL and margin. */
+const DEFAULT_TRIALS = byTier(0, 10);
 
 describe("the job of raftkv lock, if it ignores SIGTERM (C24)", () => {
   let nodes: LocalNodes;
@@ -70,9 +71,10 @@ describe("the job of raftkv lock, if it ignores SIGTERM (C24)", () => {
     return { run, job: await run.pid("job"), cut: () => void (link.isCut = true) };
   }
 
-  async function trial(fault: (holder: Holder) => unknown, delayMs: number): Promise<void> {
+  /** Returns what the first holder has printed. */
+  async function trial(fault: (holder: Holder) => unknown, options: string[], delayMs = 0): Promise<string> {
     const name = `job${(count += 1)}`;
-    const first = await hold(name, [...OPTIONS, "--grace=1h"]);
+    const first = await hold(name, [...options, "--grace=1h"]);
     const second = lock(nodes.endpoint("n1"), [name], `echo second >>../${name}; echo begun; sleep 0.5`);
     await until("the second waits", async () => (await client.count({ prefix: `${name}/` })) === 2);
     await sleep(delayMs);
@@ -83,13 +85,15 @@ describe("the job of raftkv lock, if it ignores SIGTERM (C24)", () => {
     expect(await second.ended()).to.equal(0);
     expect(readFileSync(join(nodes.dir, name), "utf8"), first.run.output).to.match(/first\nsecond\n$/);
     expect(await first.run.ended(), first.run.output).to.equal(5);
-    expect(first.run.output).to.include("ignoring");
+    return first.run.output;
   }
 
   for (const [what, fault] of Object.entries(FAULTS))
     it(`is dead before the next job begins if its holder ${what}`, async () => {
+      // Only a wide margin leaves the job time to report its SIGTERM on a busy machine.
+      expect(await trial(fault, WIDE_MARGIN)).to.include("ignoring");
       // The faults come at different points between two renewals.
-      await Promise.all(Array.from({ length: TRIALS }, (_, at) => trial(fault, at * 333)));
+      await Promise.all(Array.from({ length: DEFAULT_TRIALS }, (_, at) => trial(fault, [], at * 333)));
     });
 
   it("keeps its whole --grace in an ordinary stop, although that is longer than the TTL", async () => {
