@@ -1,4 +1,4 @@
-import { closeWithTest } from "@raftkv/kit";
+import { closeWithTest, until } from "@raftkv/kit";
 import { connect } from "@raftkv/client";
 import { expect } from "chai";
 import { startConsole } from "./support/browser.js";
@@ -27,5 +27,20 @@ describe("the console's holders", () => {
     expect(JSON.stringify((await asAnn("cluster", { since: 0 })).findings))
       .to.match(/4 of 5/)
       .and.to.not.contain('"ann');
+  });
+
+  it("show the quotas at a member that has restarted without a majority (C30) @ci", async () => {
+    const cluster = await startConsole({ nodes: 3 });
+    const client = await cluster.connect({ endpoints: [cluster.endpoint("n1")] });
+    await client.auth.addUser("ann", PASSWORD);
+    await client.quotas.set({ user: "ann" }, { watches: 3 });
+    await fetch(`http://${cluster.endpoint("n1")}/v1/admin/checkpoint`, { method: "POST" });
+    await client.put("beyond", "the checkpoint");
+    for (const name of cluster.names) await cluster.kill(name);
+    await cluster.launch("n1");
+    const call = await visit(cluster);
+    // The node refuses while it starts, and an answer from before its store has opened would lack the quota.
+    const { quotas } = await until("it answers", () => call("holders", {}).catch(() => null));
+    expect(quotas).to.have.length(1);
   });
 });

@@ -58,7 +58,8 @@ export async function openGroup(host: GroupHost): Promise<OpenedGroup> {
     const raft = new Raft<LogProposal>(coreOptions, restart);
     const skipped = skippedTicks(options, coreOptions, raft.configuration);
     for (let ticks = 0; ticks < skipped; ticks += 1) raft.step({ kind: "tick" });
-    // The founders of an empty cluster start together, so they keep the random part of the timeout, as does a server with a long timeout.
+    // The founders of an empty cluster start together, so they keep the random part of the timeout. So does a server
+    // with a long timeout.
     if (restart.hardState.currentTerm > 0 && skipped === coreOptions.electionTimeoutTicks - 1)
       raft.step({ kind: "restarted" });
     const group = new Group(host, {

@@ -174,6 +174,20 @@ for (const [addresses, advertise] of Object.entries(ADVERTISED))
           }));
   });
 
+describe("a member that restarts among nodes of another cluster (S3)", () => {
+  it("refuses a serializable save with the reason for its exclusion", () =>
+    simulate({ settings: SETTINGS }, async (cluster) => {
+      await put(cluster, "n3", "beyond the checkpoint");
+      await cluster.settled();
+      await foundOthers(cluster, { auto: false });
+      await becomes(cluster, "n3", "excluded");
+      const { reason } = JSON.parse((await cluster.page("n3", "/reached")).text) as { reason: string };
+      const save = await cluster.page("n3", "/v1/snapshot?consistency=serializable");
+      expect(save.status).to.equal(503);
+      expect(save.text).to.include(reason);
+    }));
+});
+
 describe("an operator who waits only for `raftkv health`, through a load balancer (C30)", () => {
   it("loses no write and no majority while members are wiped, restarted and moved in turn", () =>
     simulate({ guest: HEALTH, settings: { ...SETTINGS, replaceAfterMs: 10_000 } }, async (cluster) => {
