@@ -108,8 +108,9 @@ async function run(context: Context, argv: LockArguments, afterDashes: readonly 
     }
     // Here the release may come much later, and deleting the keys meanwhile is the way to end the reservation.
     const own = await client.get(lock.key).catch(() => undefined);
-    const isGone = own !== undefined && (own?.createRevision !== lock.token || own.lease === 0);
-    if (isGone && lock.msUntilExpiry > 0) {
+    const lease = Number.parseInt(lock.key.slice(name.length + 1), 16);
+    const isOwn = own?.createRevision === lock.token && own.lease === lease;
+    if (own !== undefined && !isOwn && lock.msUntilExpiry > 0) {
       await lock.releaseAndJudge(warn);
       throw lost("its key was deleted or overwritten");
     }

@@ -156,6 +156,7 @@ describe("raftkv lock", () => {
     ["lease is revoked"],
     ["key is deleted", "--at-least=1h"],
     ["key is overwritten", "--at-least=1h"],
+    ["key gets another lease", "--at-least=1h"],
     ["lease is revoked", "--at-least=1h"],
   ].entries())
     it(`exits with 5 if its ${[how, ...flags].join(" under ")} and the command ends before the next renewal (C23)`, async () => {
@@ -168,6 +169,8 @@ describe("raftkv lock", () => {
       );
       if (how === "key is deleted") await client.delete(entry?.key ?? "");
       else if (how === "key is overwritten") await client.put(entry?.key ?? "", "mine");
+      else if (how === "key gets another lease")
+        await client.put(entry?.key ?? "", "mine", { lease: await client.lease({ ttlSeconds: 3600 }) });
       else await client.revokeLease(entry?.lease ?? 0);
       writeFileSync(join(cwd(), `${name}-end`), "");
       const { code, err } = await holder;
