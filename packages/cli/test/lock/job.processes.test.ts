@@ -122,4 +122,24 @@ describe("the job of a command (C24)", () => {
         expect(sent).to.deep.equal([expected === "half", expected === "all"]);
         await run.until("x ends", () => !isRunning(x));
       });
+
+  for (const [what, main, isSent] of [
+    ["a shell, whose trap may pass it on", "trap : TERM; echo main=$$; while :; do sleep 0.05; done", false],
+    ["another program", "trap '' TERM; echo main=$$; exec sleep 300", true],
+  ] as const)
+    it(`${isSent ? "sends" : "sends no"} SIGTERM to an orphan after a lost lock, beside ${what}`, async () => {
+      // Traps run in the order of the signals' numbers, so the answer to SIGWINCH follows that to an earlier SIGTERM.
+      const traps = 'trap "echo terminated" TERM; trap "echo answered" WINCH';
+      const run = start(`(sh -c '${traps}; echo orphan=$$; while :; do sleep 0.05; done' &); ${main}`);
+      const [pid, orphan] = [await run.pid("main"), await run.pid("orphan")];
+      await run.until("the main process runs", () => programOf(pid) === (isSent ? "sleep" : "sh"));
+      const job = jobOf(pid);
+      const service = new Service(job, 3_600_000);
+      service.signal("SIGTERM");
+      job.hurry();
+      service.continueStop();
+      process.kill(orphan, "SIGWINCH");
+      await run.printed(/answered/);
+      expect(run.output.includes("terminated"), run.output).to.equal(isSent);
+    });
 });

@@ -68,7 +68,7 @@ export class Service {
     const isHalfOver = performance.now() >= this.#halfTimeMs;
     // A raftkv that has lost its lock grants no second grace period.
     const isLate = isGraceOver || (isHalfOver && this.#job.isHurried);
-    // A lost lock may leave less than a second, and a foreground command has certainly had no signal from the trap.
+    // A lost lock may leave less than a second, and no trap runs while its shell waits for a foreground command.
     const isForegroundDue = isHalfOver || this.#job.isHurried;
     const rows = this.#job.list();
     const isHeldUp = (row: ProcessRow): boolean =>
@@ -99,11 +99,14 @@ export class Service {
     this.#mainIsShell = rows.some(({ pid }) => pid === this.#job.identity.pid && isShell(pid));
   }
 
-  /** Once a lock is lost, orphans do not wait for the main process: `su` lingers for longer than the margin. */
+  /**
+   * Once a lock is lost, orphans do not wait for the main process, since `su` lingers for longer than the margin. They
+   * still wait for a shell, whose trap may signal them by a pid file.
+   */
   #isHead(row: ProcessRow, rows: readonly ProcessRow[]): boolean {
     const { identity, isHurried } = this.#job;
     const shields = ({ pid }: ProcessRow): boolean =>
-      pid === row.parent || (pid === identity.pid && !isHurried);
+      pid === row.parent || (pid === identity.pid && (!isHurried || this.#mainIsShell));
     return row.pid === identity.pid || !rows.some(shields);
   }
 }

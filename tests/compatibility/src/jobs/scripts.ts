@@ -125,6 +125,8 @@ export const SCRIPTS: Readonly<Record<string, Script>> = {
     endings: LOST,
     under: ["lock", "register"],
     grace: "6s",
+    // The trap may have passed the signal on, so the server gets raftkv's only after half of the grace.
+    margin: "--ttl=20s --margin=40",
   },
   "a service under su": {
     text: `exec ${SU} './act step; true'`,
