@@ -34,7 +34,12 @@ describe("the console's holders", () => {
     const client = await cluster.connect({ endpoints: [cluster.endpoint("n1")] });
     await client.auth.addUser("ann", PASSWORD);
     await client.quotas.set({ user: "ann" }, { watches: 3 });
-    await fetch(`http://${cluster.endpoint("n1")}/v1/admin/checkpoint`, { method: "POST" });
+    // A linearizable read at n1 waits until n1 has applied the quota, so the checkpoint holds it.
+    await fetch(`http://${cluster.endpoint("n1")}/kv/beyond`);
+    const checkpoint = await fetch(`http://${cluster.endpoint("n1")}/v1/admin/checkpoint`, {
+      method: "POST",
+    });
+    expect(checkpoint.status).to.equal(200);
     await client.put("beyond", "the checkpoint");
     for (const name of cluster.names) await cluster.kill(name);
     await cluster.launch("n1");

@@ -129,7 +129,7 @@ describe("the job of a command (C24)", () => {
   ] as const)
     it(`${isSent ? "sends" : "sends no"} SIGTERM to an orphan after a lost lock, beside ${what}`, async () => {
       // Traps run in the order of the signals' numbers, so the answer to SIGWINCH follows that to an earlier SIGTERM.
-      const traps = 'trap "echo terminated" TERM; trap "echo answered" WINCH';
+      const traps = 'trap "echo signalled" TERM; trap "echo answered" WINCH';
       const run = start(`(sh -c '${traps}; echo orphan=$$; while :; do sleep 0.05; done' &); ${main}`);
       const [pid, orphan] = [await run.pid("main"), await run.pid("orphan")];
       await run.until("the main process runs", () => programOf(pid) === (isSent ? "sleep" : "sh"));
@@ -140,6 +140,6 @@ describe("the job of a command (C24)", () => {
       service.continueStop();
       process.kill(orphan, "SIGWINCH");
       await run.printed(/answered/);
-      expect(run.output.includes("terminated"), run.output).to.equal(isSent);
+      expect(run.output.includes("signalled"), run.output).to.equal(isSent);
     });
 });
