@@ -19,6 +19,20 @@ const VIEWS = {
   "#/members": () => "follower",
 };
 
+/** Moves the cursor over the whole first chart. It goes left, as the curve does, and so skips no second. */
+const READ_CURVE = `(async () => {
+  const [head, area] = [".chart-head", ".u-over"].map((part) => document.querySelector(part));
+  const { left, right, top } = area.getBoundingClientRect();
+  const readings = new Set();
+  area.dispatchEvent(new MouseEvent("mouseenter"));
+  for (let clientX = right - 1; clientX > left; clientX -= 1) {
+    area.dispatchEvent(new MouseEvent("mousemove", { clientX, clientY: top + 20, movementX: -1 }));
+    await new Promise((resolve) => setTimeout(resolve));
+    readings.add(head.innerText.replace(/\\s+/g, " "));
+  }
+  return [...readings];
+})()`;
+
 const see = (page: Page, text: string | RegExp): Promise<void> => page.getByText(text).first().waitFor();
 const bar = (page: Page) => page.getByLabel("Outage");
 
@@ -151,17 +165,7 @@ describeInBrowser("the console in an outage", () => {
     const { name } = await cluster.settled();
     const client = await cluster.connect({ endpoints: [cluster.endpoint(name)] });
     const page = await openPage(urlOf(cluster, "", name));
-    const readingAt = async (each: Page, x: number): Promise<string> => {
-      const chart = each.locator(".chart").first();
-      await chart.locator(".u-over").hover({ position: { x, y: 20 } });
-      return (await chart.locator(".chart-head").innerText()).replace(/\s+/g, " ");
-    };
-    const curveOf = async (each: Page): Promise<string[]> => {
-      const { width = 0 } = (await each.locator(".u-over").first().boundingBox()) ?? {};
-      const readings = [];
-      for (let x = width - 1; x > width / 2; x -= width / 90) readings.push(await readingAt(each, x));
-      return readings;
-    };
+    const curveOf = (each: Page): Promise<string[]> => each.evaluate(READ_CURVE);
     await until("a write is drawn", async () => {
       await client.put("key", "");
       return /^[1-9]/.test(await page.locator(".chart strong").first().innerText());
