@@ -1,6 +1,17 @@
 import { existsSync, lstatSync, readdirSync, readlinkSync } from "node:fs";
 
 const OWN = "/proc/self/fd/";
+/** The C library opens such files for a moment, on any thread: its allocator reads `overcommit_memory`, for one. */
+const KERNEL_SETTING = /^\/(?:proc\/)?sys\//;
+
+/** Describes a descriptor, unless it has been closed since the listing, as the listing's own has. */
+function ifOpen(name: string): { fd: number; to: string; mode: number }[] {
+  try {
+    return [{ fd: Number(name), to: readlinkSync(OWN + name), mode: lstatSync(OWN + name).mode }];
+  } catch {
+    return [];
+  }
+}
 
 /**
  * Lists the descriptors that the caller has passed, and must run before anything else is opened. Node.js marks them
@@ -8,8 +19,8 @@ const OWN = "/proc/self/fd/";
  */
 export function inheritedDescriptors(): number[] {
   const open = (existsSync(OWN) ? readdirSync(OWN) : [])
-    .filter((name) => existsSync(OWN + name))
-    .map((name) => ({ fd: Number(name), to: readlinkSync(OWN + name), mode: lstatSync(OWN + name).mode }));
+    .flatMap(ifOpen)
+    .filter(({ to }) => !KERNEL_SETTING.test(to));
   const events = open.filter(({ to }) => to.startsWith("anon_inode:")).map(({ fd }) => fd);
   const pipes = open.filter(({ fd, to }) => to.startsWith("pipe:") && fd > Math.min(...events));
   const pairs = pipes.filter(({ mode, to }) => pipes.some((end) => end.to === to && end.mode !== mode));

@@ -36,6 +36,28 @@ describe("raftkv lock", () => {
     expect(await lock("token", "--", "./no-such-program")).to.include({ code: 127 });
   });
 
+  for (const [what, isClosed] of [
+    ["closes", true],
+    ["holds", false],
+  ] as const)
+    it(`runs the command without a kernel's file that another thread ${what} during the start`, async function () {
+      skipFor(this, process.platform === "linux" ? null : "there is no /proc");
+      const thread = `import fs from "node:fs"; import module from "node:module";
+        const [fd, { readlinkSync }] = [fs.openSync("/proc/sys/vm/overcommit_memory"), fs];
+        let isDue = ${isClosed};
+        fs.readlinkSync = (path) => {
+          if (isDue && path === "/proc/self/fd/" + fd) isDue = void fs.closeSync(fd);
+          return readlinkSync(path);
+        };
+        module.syncBuiltinESMExports();`;
+      const holder = startCommand(["lock", what, "--", "sh", "-c", "ls -l /proc/$$/fd"], cwd(), {
+        ...env(),
+        NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(thread)}`,
+      });
+      expect(await holder.ended(), holder.output()).to.equal(0);
+      expect(holder.output()).to.include(" 1 -> ").and.not.include("overcommit_memory");
+    });
+
   describe("after a suspend (C33)", () => {
     // The wall clock and the uptime leap an hour once the job has made the file `slept`. The node does not notice.
     const CLOCKS = `import fs from "node:fs"; import os from "node:os"; import module from "node:module";
