@@ -35,7 +35,7 @@ describe("the console's holders", () => {
     await client.auth.addUser("ann", PASSWORD);
     await client.quotas.set({ user: "ann" }, { watches: 3 });
     // A linearizable read at n1 waits until n1 has applied the quota, so the checkpoint holds it.
-    await fetch(`http://${cluster.endpoint("n1")}/kv/beyond`);
+    expect((await fetch(`http://${cluster.endpoint("n1")}/kv/beyond`)).status).to.equal(404);
     const checkpoint = await fetch(`http://${cluster.endpoint("n1")}/v1/admin/checkpoint`, {
       method: "POST",
     });

@@ -2,7 +2,7 @@ import { existsSync, lstatSync, readdirSync, readlinkSync } from "node:fs";
 
 const OWN = "/proc/self/fd/";
 /** The C library opens such files for a moment, on any thread: its allocator reads `overcommit_memory`, for one. */
-const KERNEL_SETTING = /^\/(?:proc\/)?sys\//;
+const KERNEL_SETTING = /^\/(?:proc\/sys\/vm|sys\/devices\/system\/cpu)\//;
 
 /** Describes a descriptor, unless it has been closed since the listing, as the listing's own has. */
 function ifOpen(name: string): { fd: number; to: string; mode: number }[] {
