@@ -48,6 +48,8 @@ export async function runMocha(files, { args = [], env, cwd = ".", silenceMs, ou
   for (const name of FORWARDED) process.on(name, interrupt);
   // The events come from tests/support/reporter.mjs.
   child.on("message", ({ kind, file, title, error }) => {
+    // A test that fails now has failed by our signal, and its file must still count as the one that was running.
+    if (trouble !== null) return;
     clearTimeout(silence);
     silence = awaitEvent();
     const path = file && relative(cwd, file);

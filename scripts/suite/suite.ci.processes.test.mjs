@@ -72,7 +72,9 @@ describe("a test run", () => {
     inTemporaryFolder(async (folder) => {
       const [file, pidFile] = [join(folder, "hangs.processes.test.mjs"), join(folder, "pid")];
       const script = JSON.stringify(`echo $$ > ${pidFile}.new; mv ${pidFile}.new ${pidFile}; exec sleep 600`);
-      const source = `import { execSync } from "node:child_process"; it("hangs", () => void execSync(${script}));`;
+      // The listener lets mocha outlive its child, as it may on a busy machine, and report that death as a failure.
+      const source = `import { execSync } from "node:child_process"; process.on("SIGTERM", () => {});
+        it("hangs", () => void execSync(${script}));`;
       write(folder, { "hangs.processes.test.mjs": source });
       mock.timers.enable({ apis: ["setTimeout"] });
       const running = runMocha([file], { env: { PATH: process.env.PATH }, silenceMs: 600_000 });
