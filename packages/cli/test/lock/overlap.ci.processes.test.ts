@@ -96,6 +96,16 @@ describe("the job of raftkv lock, if it ignores SIGTERM (C24)", () => {
       await Promise.all(Array.from({ length: DEFAULT_TRIALS }, (_, at) => trial(fault, [], at * 333)));
     });
 
+  it("is resumed to act on SIGTERM if its holder is frozen along with only a part of it", async () => {
+    const script = `trap "" TERM; sleep 300 & trap "echo ignoring" TERM; echo job=$$; while :; do wait; done`;
+    const run = lock(nodes.endpoint("n1"), ["partly", ...WIDE_MARGIN], script);
+    const job = await run.pid("job");
+    process.kill(job, "SIGSTOP");
+    run.child.kill("SIGSTOP");
+    await run.until("the job is dead", () => !isRunning(job));
+    await run.printed(/ignoring/);
+  });
+
   it("keeps its whole --grace in an ordinary stop, although that is longer than the TTL", async () => {
     const script = "trap 'sleep 4; touch done; exit 0' TERM; echo ready; sleep 300 & wait";
     const run = lock(nodes.endpoint("n1"), ["ordinary", "--ttl=3s", "--grace=1h"], script);

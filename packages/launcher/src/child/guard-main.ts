@@ -108,8 +108,10 @@ async function guard(): Promise<void> {
     const service = identity.isService === true ? new Service(job, order.graceMs) : null;
     if (!order.sentSigterm) (service ?? job).signal("SIGTERM");
     else service?.signal("SIGTERM", ({ pid }) => pid === identity.pid);
-    // A job that was paused along with raftkv, as by Ctrl-Z, could not act on its SIGTERM.
-    if (order.isPaused === true || job.isStopped()) job.signal("SIGCONT");
+    // A job that was paused along with raftkv, as by Ctrl-Z, could not act on its SIGTERM. One paused process is enough,
+    // because a shell whose new child was paused before its `exec` waits in `vfork`, and does not show as paused.
+    const isPaused = order.isPaused === true || job.list().some(({ state }) => state === "stopped");
+    if (isPaused) job.signal("SIGCONT");
     if (order.untilMs !== null) job.hurry();
     const what = holder.isGone ? "has exited" : "is stalled";
     if (order.untilMs === null) say("raftkv has exited: stopping its command");

@@ -128,13 +128,6 @@ export class Job {
     return this.#isOver;
   }
 
-  /** Checks whether all of the processes are paused, as after Ctrl-Z. */
-  isStopped(): boolean {
-    if (this.#found.some((row) => stateNow(row) === "running")) return false;
-    const rows = this.list();
-    return rows.length > 0 && rows.every(({ state }) => state === "stopped");
-  }
-
   /** Sends the signal to each process once. @param skipGroup a process group that has already received the signal. */
   signal(signal: NodeJS.Signals, skipGroup: number | null = null): void {
     if (this.#isOver) return;
