@@ -10,6 +10,7 @@ import type { Client } from "@raftkv/client";
 import { byTier, closeWithTest, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
+import { processTable } from "@raftkv/launcher";
 import { expect } from "chai";
 import { PATIENTLY } from "../support/captured.js";
 import { LockRun, isRunning } from "../support/lock-runs.js";
@@ -104,6 +105,20 @@ describe("the job of raftkv lock, if it ignores SIGTERM (C24)", () => {
     run.child.kill("SIGSTOP");
     await run.until("the job is dead", () => !isRunning(job));
     await run.printed(/ignoring/);
+  });
+
+  it("is not resumed if its guard was frozen too, and wakes after the next job has begun", async () => {
+    const first = await hold("late", WIDE_MARGIN);
+    const isGuard = ({ name, parent }: { name: string; parent: number }): boolean =>
+      parent === first.run.child.pid && name.startsWith("guard:");
+    const guard = await until("the guard runs", () => processTable().find(isGuard) ?? null);
+    closeWithTest({ close: () => void (isRunning(guard.pid) && process.kill(guard.pid, "SIGCONT")) });
+    for (const pid of [-first.job, guard.pid]) process.kill(pid, "SIGSTOP");
+    stall(first);
+    expect(await lock(nodes.endpoint("n1"), ["late"], "echo second >>../late").ended()).to.equal(0);
+    process.kill(guard.pid, "SIGCONT");
+    await first.run.until("the job is dead", () => !isRunning(first.job));
+    expect(readFileSync(join(nodes.dir, "late"), "utf8")).to.match(/second\n$/);
   });
 
   it("keeps its whole --grace in an ordinary stop, although that is longer than the TTL", async () => {

@@ -111,7 +111,8 @@ async function guard(): Promise<void> {
     // A job that was paused along with raftkv, as by Ctrl-Z, could not act on its SIGTERM. One paused process is enough,
     // because a shell whose new child was paused before its `exec` waits in `vfork`, and does not show as paused.
     const isPaused = order.isPaused === true || job.list().some(({ state }) => state === "stopped");
-    if (isPaused) job.signal("SIGCONT");
+    // Once SIGKILL is due, the lock may have another holder, so the job stays paused.
+    if (isPaused && machineMs() < (order.killAtMs ?? Infinity)) job.signal("SIGCONT");
     if (order.untilMs !== null) job.hurry();
     const what = holder.isGone ? "has exited" : "is stalled";
     if (order.untilMs === null) say("raftkv has exited: stopping its command");
