@@ -7,7 +7,7 @@ import type { AddressInfo, Socket } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "@raftkv/client";
-import { byTier, closeWithTest, until } from "@raftkv/kit";
+import { byTier, closeWithTest, skipFor, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { processTable } from "@raftkv/launcher";
@@ -107,7 +107,8 @@ describe("the job of raftkv lock, if it ignores SIGTERM (C24)", () => {
     await run.printed(/ignoring/);
   });
 
-  it("is not resumed if its guard was frozen too, and wakes after the next job has begun", async () => {
+  it("is not resumed if its guard was frozen too, and wakes after the next job has begun", async function () {
+    skipFor(this, process.platform === "linux" ? null : "there is no /proc");
     const first = await hold("late", WIDE_MARGIN);
     const isGuard = ({ name, parent }: { name: string; parent: number }): boolean =>
       parent === first.run.child.pid && name.startsWith("guard:");
