@@ -173,9 +173,13 @@ export class Fence {
     if (!isExpiry && !isOwn) {
       const importsAllKeys = this.#target.range.key[0] === 0;
       const where = importsAllKeys ? "to the cluster" : "below the prefix";
+      const change = `changed ${quoted(key)} at revision ${revision}`;
+      const isUnknown = author === null || (author.kind === "client" && author.address === null);
       throw new Stop(
         "OTHER_WRITER",
-        `another client is writing ${where}: it changed ${quoted(key)} at revision ${revision}`,
+        isUnknown
+          ? `the history does not tell who ${change}, so another client may be writing ${where}`
+          : `another client is writing ${where}: it ${change}`,
       );
     }
     this.hasDrifted = true;

@@ -1,7 +1,7 @@
 // During an import from etcd, a Fence writes the copied keys, and must stop once another client writes to their range.
 import type { Client } from "@raftkv/client";
 import { etcdApi } from "@raftkv/etcd";
-import { PATIENCE_MS, closeWithTest, codeOf } from "@raftkv/kit";
+import { PATIENCE_MS, closeWithTest, codeOf, failure } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { Fence } from "../../dist/migration/fence.js";
@@ -44,15 +44,15 @@ describe("Fence (E8)", () => {
   });
 
   /** Resets the range "p/" to the one key "p/old", and returns a fence that has checked it up to that write. */
-  async function setUp() {
-    await client.delete({ prefix: "p/" });
+  async function setUp(writer = client, address = endpoint) {
+    await writer.delete({ prefix: "p/" });
     const state = new ImportState(null);
-    state.checked = { revision: (await client.put("p/old", "same")).revision, keys: 1 };
+    state.checked = { revision: (await writer.put("p/old", "same")).revision, keys: 1 };
     const range = { key: Buffer.from("p/"), range_end: Buffer.from("p0") };
     const target = new Link(
       {
         name: "it",
-        addresses: [endpoint],
+        addresses: [address],
         range,
         tls: () => null,
         user: async () => null,
@@ -62,7 +62,7 @@ describe("Fence (E8)", () => {
       PATIENCE_MS,
     );
     closeWithTest(target);
-    const fence = new Fence({ client, target, state }, new AbortController().signal);
+    const fence = new Fence({ client: writer, target, state }, new AbortController().signal);
     const write = (...keys: string[]) =>
       fence.write(keys.map((key, group) => copyOf(key, { exists: key === "p/old", group })));
     return { fence, target, write };
@@ -96,6 +96,20 @@ describe("Fence (E8)", () => {
       expect(await copies()).to.deep.equal([]);
     });
   }
+
+  it("blames another client only if the history names one", async () => {
+    const stopOf = async (writer: Client, address: string): Promise<string> => {
+      const { fence } = await setUp(writer, address);
+      await writer.put("p/old", "theirs");
+      return (await failure(fence.check())).message;
+    };
+    expect(await stopOf(client, endpoint)).to.match(/^another client is writing/);
+    // Log format 7 records no authors.
+    const nameless = await startCluster({ nodes: 1, parts: { protocols: [etcdApi], logFormat: 7 } });
+    expect(await stopOf(await nameless.connect(), nameless.endpoint("n1"))).to.match(
+      /^the history does not tell who changed "p\/old"/,
+    );
+  });
 
   it("keeps to the cluster's limit on a transaction's operations", async () => {
     const { fence } = await setUp();

@@ -77,6 +77,11 @@ function launchImport(
 async function followThroughFaults(random: Random) {
   const move = await startMove();
   const client = await move.nodes.connect();
+  // Until its first checkpoint, a starting node records no client's name, by which a later run knows the import's writes.
+  const checkpoint = await fetch(`http://${move.nodes.endpoint("n1")}/v1/admin/checkpoint`, {
+    method: "POST",
+  });
+  expect(checkpoint.status).to.equal(200);
   const flags = random.pick(IMPORT_FLAGS);
   await move.etcd.put("p/withdrawn");
   const stopEtcdClients = startEtcdClients(move.etcd, random.fork());
