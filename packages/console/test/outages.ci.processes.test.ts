@@ -148,8 +148,9 @@ describeInBrowser("the console in an outage", () => {
 
   it("names the lost majority although many reads wait for a leader @long", async () => {
     const cluster = await startConsole({ nodes: 3 });
-    const client = await cluster.connect();
-    for (let at = 0; at < 20; at += 1) await client.queue(`queue-${at}`).add(at);
+    // The queues of a namespace are listed from memory. A scan for the others ends after a time, with a shorter page.
+    const client = (await cluster.connect()).namespace("team/");
+    for (let at = 0; at < 20; at += 1) await client.queue(`queue-${at}`).add(at, { delayMs: 3_600_000 });
     const page = await openPage(urlOf(cluster, "#/queues"));
     await see(page, "queue-9");
     for (const name of ["n2", "n3"]) await cluster.kill(name);
