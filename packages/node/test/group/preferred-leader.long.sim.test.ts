@@ -119,8 +119,10 @@ describe("--leader-priority (R36)", () => {
       const terms = [];
       for (let crash = 0; crash < 16; crash += 1) {
         cluster.kill("n1");
+        // A real process needs this long to load and open its store. One that is back at once wins the election itself.
+        await pause(600);
         cluster.launch("n1");
-        await pause(10_000);
+        await pause(9_400);
         terms.push((await cluster.leader()).term);
       }
       await finish();
