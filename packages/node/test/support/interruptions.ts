@@ -4,7 +4,8 @@ import { DATA_DIR, pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expectEqual, outrunStopped, putMany } from "./simulated.js";
 
-const SETTINGS = { checkpointEntries: 50, logKeepEntries: 10, snapshotBytesPerSecond: "256KiB" };
+/** A chunk of 256 KiB arrives every 0.8 s. The receiver of a young transfer waits only a second for a deposed sender. */
+const SETTINGS = { checkpointEntries: 50, logKeepEntries: 10, snapshotBytesPerSecond: "320KiB" };
 const RECEIVED = "raftkv_snapshot_received_bytes_total";
 const GROUP = "groups/1";
 const KEYS = 300;
