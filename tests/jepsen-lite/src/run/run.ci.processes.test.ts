@@ -59,22 +59,14 @@ describe("a run against real processes", function () {
     );
   });
 
-  it("replaces wiped members by copies of files under TLS, kills and compaction @long", async () => {
+  /** Makes a run with wipes that must pass, and returns what it has printed and what its nodes have logged. */
+  async function runWithWipes(timeMs: number): Promise<{ told: string; logs: string }> {
     const lines: string[] = [];
-    const own = join(out, "tls");
+    const own = join(out, `tls-${timeMs}`);
     let logs = "";
     const chosen = { workloads: ["register", "append"], nemeses: ["wipe", "kill", "churn"], tls: true };
     const { dir, verdict } = await run(
-      {
-        ...chosen,
-        timeMs: 60_000,
-        seed: drawnSeed(),
-        nodes: 3,
-        isPatient: true,
-        pauseMs: 20,
-        floor: 0,
-        out: own,
-      },
+      { ...chosen, timeMs, seed: drawnSeed(), nodes: 3, isPatient: true, pauseMs: 20, floor: 0, out: own },
       (line) => {
         lines.push(line);
         // A run that passes deletes its logs.
@@ -85,10 +77,23 @@ describe("a run against real processes", function () {
         logs = files.map((file) => readFileSync(join(own, file), "utf8")).join("");
       },
     );
-    assert.isTrue(verdict.ok, lines.join("\n"));
-    for (const event of [", as files", "verified the store's files", "compacted the log"])
-      assert.isTrue(logs.includes(event), `${event}\n${lines.join("\n")}`);
+    const told = lines.join("\n");
+    assert.isTrue(verdict.ok, told);
     assert.include(readFileSync(join(dir, "results.json"), "utf8"), "RAFTKV_PEER_CERT_FILE");
+    return { told, logs };
+  }
+
+  it("replaces wiped members by copies of files under TLS, kills and compaction @long", async () => {
+    let { told, logs } = await runWithWipes(60_000);
+    // A wiped member needs a snapshot only once the log is compacted, and a starved machine may write too little for that.
+    if (!logs.includes("sending a snapshot")) ({ told, logs } = await runWithWipes(240_000));
+    for (const event of [
+      "sending a snapshot",
+      ", as files",
+      "verified the store's files",
+      "compacted the log",
+    ])
+      assert.isTrue(logs.includes(event), `${event}\n${told}`);
   });
 
   it("lets a follower catch up that returns to a busy cluster with default settings @long", async () => {
