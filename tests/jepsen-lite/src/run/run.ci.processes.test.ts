@@ -86,9 +86,9 @@ describe("a run against real processes", function () {
   it("replaces wiped members by copies of files under TLS, kills and compaction @long", async () => {
     let { told, logs } = await runWithWipes(60_000);
     // A wiped member needs a snapshot only once the log is compacted, and a starved machine may write too little for that.
-    if (!logs.includes("sending a snapshot")) ({ told, logs } = await runWithWipes(240_000));
+    if (!logs.includes("sending a snapshot of index")) ({ told, logs } = await runWithWipes(240_000));
     for (const event of [
-      "sending a snapshot",
+      "sending a snapshot of index",
       ", as files",
       "verified the store's files",
       "compacted the log",

@@ -30,6 +30,8 @@ describe("an interrupted snapshot transfer", () => {
         await putMany(scene.cluster, 50);
         await pause(250);
       }
+      const installed = await scene.cluster.metric(scene.receiver, "raftkv_snapshots_received_total");
+      expect(installed, "snapshots installed before the election").to.equal(0);
       await elect(scene, scene.other);
     });
     expect(outcome).to.equal("went on");
