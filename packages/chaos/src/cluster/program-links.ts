@@ -2,7 +2,7 @@ import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import type { Socket } from "node:net";
 import { CLEAR, Listener, Link } from "@raftkv/server/proxy";
 import type { Direction, Quality } from "@raftkv/server/proxy";
-import { holdsSocket, socketTable } from "@raftkv/launcher";
+import { socketTable, socketsOf } from "@raftkv/launcher";
 
 /** Node.js announces each outgoing connection of this process here. */
 const DIALS = "net.client.socket";
@@ -136,8 +136,10 @@ export class ProgramLinks {
  */
 function isMadeBy(pids: readonly number[], accepted: Socket): boolean {
   if (pids.length === 0) return false;
+  // The processes are read before the table, or a socket that is closed in between would seem to be somebody else's.
+  const held = pids.flatMap(socketsOf);
   const socket = socketTable().find(
     (row) => row.localPort === accepted.remotePort && row.remotePort === accepted.localPort,
   );
-  return socket !== undefined && (socket.inode === "0" || pids.some((pid) => holdsSocket(pid, socket)));
+  return socket !== undefined && (socket.inode === "0" || held.includes(socket.inode));
 }

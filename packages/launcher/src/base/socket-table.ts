@@ -23,7 +23,9 @@ export function socketTable(): SocketRow[] {
   });
 }
 
-export function holdsSocket(pid: number, { inode }: SocketRow): boolean {
+/** Lists the inodes of the sockets that a process holds. */
+export function socketsOf(pid: number): string[] {
   const fds = orNull(() => readdirSync(`/proc/${pid}/fd`)) ?? [];
-  return fds.some((fd) => orNull(() => readlinkSync(`/proc/${pid}/fd/${fd}`)) === `socket:[${inode}]`);
+  const targets = fds.map((fd) => orNull(() => readlinkSync(`/proc/${pid}/fd/${fd}`)) ?? "");
+  return targets.flatMap((target) => /^socket:\[(\d+)]$/.exec(target)?.[1] ?? []);
 }

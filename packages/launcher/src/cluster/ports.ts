@@ -3,7 +3,7 @@ import { CliError, EXIT } from "@raftkv/base/command";
 import { splitAddress } from "../base/address.js";
 import type { AddressParts } from "../base/address.js";
 import { processTable } from "../base/process-table.js";
-import { holdsSocket, socketTable } from "../base/socket-table.js";
+import { socketTable, socketsOf } from "../base/socket-table.js";
 import { commandLineOf } from "../cluster-dir/process.js";
 
 const COMMAND_CHARACTERS_MAX = 40;
@@ -34,7 +34,7 @@ function shortCommand(command: string): string {
 /** Describes the process that listens on the port, as in `pid 4711 (node server.js)`. Returns null if unknown. */
 export function portHolder(port: number): string | null {
   const socket = socketTable().find(({ isListening, localPort }) => isListening && localPort === port);
-  const pid = socket && processTable().find((row) => holdsSocket(row.pid, socket))?.pid;
+  const pid = socket && processTable().find((row) => socketsOf(row.pid).includes(socket.inode))?.pid;
   if (pid === undefined) return null;
   const command = commandLineOf(pid);
   const [, directory, name] = / node start --data-dir (.+)\/(n\d) --name \2 /s.exec(command ?? "") ?? [];
