@@ -1,6 +1,6 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { createServer } from "node:net";
+import { connect, createServer } from "node:net";
 import type { AddressInfo } from "node:net";
 import { skipFor, until } from "@raftkv/kit";
 import { freePorts } from "@raftkv/node";
@@ -10,10 +10,10 @@ import { ProgramLinks } from "../dist/cluster/program-links.js";
 const ROUNDS = 60;
 
 /** The script of a process that connects, and waits for the node's greeting. */
-const asking = (port: number): string => `
+const asking = (port: number, from: object = {}): string => `
   const { connect } = await import("node:net");
   const { once } = await import("node:events");
-  const dial = () => connect(${port}, "127.0.0.1");
+  const dial = () => connect(${JSON.stringify({ port, host: "127.0.0.1", ...from })});
   const ask = async () => {
     const socket = dial();
     await once(socket, "data");
@@ -75,5 +75,22 @@ describe("the proxies between a program and the nodes", () => {
     await once(start(asking(port)), "exit");
     await until("the connection is closed", () => links.closed === 1);
     expect([links.opened, links.openedByCallers]).to.deep.equal([1, 0]);
+  });
+
+  it("count the program's connection from a port that this process has just used for a node", async () => {
+    const own = connect((node.address() as AddressInfo).port, "127.0.0.1");
+    await once(own, "data");
+    // Another address of the loopback keeps the port free, whoever has taken it since.
+    const from = { localAddress: "127.0.0.2", localPort: own.localPort };
+    own.destroy();
+    expect(await once(start(asking(port, from)), "exit")).to.deep.equal([0, null]);
+    expect(links.opened).to.equal(1);
+  });
+
+  it("do not count this process's own connection", async () => {
+    const own = connect(port, "127.0.0.1");
+    await once(own, "data");
+    own.destroy();
+    expect(links.opened).to.equal(0);
   });
 });

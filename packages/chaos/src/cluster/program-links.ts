@@ -26,8 +26,8 @@ export class ProgramLinks {
   readonly #nodes = new Map<string, { readonly port: number; readonly link: Link; readonly ownLink: Link }>();
   /** Each node's proxy port. It is open only while the node listens, so that a refusal still means "nothing was sent". */
   readonly #listeners = new Map<string, Promise<Listener>>();
-  /** This process's sockets, each with its local port, which a socket forgets when it closes. */
-  readonly #ownSockets = new Map<Socket, number | undefined>();
+  /** This process's sockets, each with its ports, which a socket forgets when it closes. */
+  readonly #ownSockets = new Map<Socket, Record<"localPort" | "remotePort", number | undefined>>();
   /** The nodes that the program cannot connect to. */
   #barred: readonly string[] = [];
 
@@ -116,16 +116,19 @@ export class ProgramLinks {
 
   /** Returns whether this process has made the connection. A socket that is still connecting has no remote port yet. */
   #isOwn(inner: Socket): boolean {
-    return [...this.#ownSockets].some(
-      ([{ remotePort = inner.localPort }, localPort]) =>
+    return [...this.#ownSockets.values()].some(
+      ({ localPort, remotePort = inner.localPort }) =>
         localPort === inner.remotePort && remotePort === inner.localPort,
     );
   }
 
   readonly #onDial = (message: unknown): void => {
     const { socket } = message as { readonly socket: Socket };
-    // The port is read two ticks later, because Node.js binds the socket in a tick that it has yet to queue.
-    process.nextTick(() => process.nextTick(() => this.#ownSockets.set(socket, socket.localPort)));
+    const notePorts = (): void =>
+      void this.#ownSockets.set(socket, { localPort: socket.localPort, remotePort: socket.remotePort });
+    // The local port is read two ticks later, because Node.js binds the socket in a tick that it has yet to queue.
+    process.nextTick(() => process.nextTick(notePorts));
+    socket.once("connect", notePorts);
     socket.once("close", () => setTimeout(() => this.#ownSockets.delete(socket), ACCEPT_MS).unref());
   };
 }
