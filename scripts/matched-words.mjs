@@ -12,14 +12,14 @@ const MATCH = new RegExp(
 
 /** These files read what another program has written, in this many lines. */
 const FOREIGN_WORDS = {
-  "cli/src/input/backup-source.ts": { lines: 1, of: "LevelDB and the system" },
-  "cli/src/input/usage-errors.ts": { lines: 5, of: "yargs" },
+  "cli/src/input/files/backup-source.ts": { lines: 1, of: "LevelDB and the system" },
+  "cli/src/input/parsing/usage-errors.ts": { lines: 5, of: "yargs" },
   "cli/src/migration/link.ts": { lines: 3, of: "etcd and Node.js" },
   "cli/src/migration/sides.ts": { lines: 1, of: "etcd" },
   "client/src/queue/failures.ts": { lines: 1, of: "a job's handler" },
   "node/src/group/snapshot/receiver.ts": { lines: 1, of: "LevelDB" },
   "protocol/src/tls/tls-fault.ts": { lines: 3, of: "OpenSSL and Node.js" },
-  "store/src/disk/level-failure.ts": { lines: 2, of: "LevelDB" },
+  "store/src/disk/level/level-failure.ts": { lines: 2, of: "LevelDB" },
   "store/src/disk/open-database.ts": { lines: 1, of: "LevelDB" },
 };
 

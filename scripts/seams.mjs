@@ -15,8 +15,8 @@ export const NOT_SIMULATED = [
   "client/src/options/tls-options.ts",
   "node/src/net/tls/live-certificates.ts",
   "node/src/net/tls/trial-handshake.ts",
-  "node/src/settings/certificates.ts",
-  "node/src/settings/certificate-end.ts",
+  "node/src/settings/tls/certificates.ts",
+  "node/src/settings/tls/certificate-end.ts",
   // The real process around a node
   "raft/src/wal/file-lock.ts",
   "node/src/base/platform.ts",

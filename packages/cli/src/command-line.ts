@@ -1,18 +1,18 @@
-// Runs a command line. input/reading.ts decides what each word is, and yargs adds defaults, checks and help texts.
+// Runs a command line. input/parsing/reading.ts decides what each word is, and yargs adds defaults, checks and help texts.
 //
 // A command's handler does not run inside yargs. It only records its action, which runs after the parsing.
 import { readFileSync } from "node:fs";
 import type { Argv } from "yargs";
 import type { Action, Chosen, Context } from "@raftkv/base/command";
 import { EXIT, EXIT_MEANINGS, reportOf, usageError } from "@raftkv/base/command";
-import { recoverBytes, revealed } from "./input/arguments.js";
+import { recoverBytes, revealed } from "./input/parsing/arguments.js";
 import { COMMANDS, loadCommands } from "./commands.js";
 import { groupCommands } from "./output/command-groups.js";
 import { Examples } from "./output/example-text.js";
-import { showKeyOption } from "./input/key-option.js";
-import { nextCommandAt, readWords } from "./input/reading.js";
-import { syntaxOf } from "./input/syntax.js";
-import { explain } from "./input/usage-errors.js";
+import { showKeyOption } from "./input/parsing/key-option.js";
+import { nextCommandAt, readWords } from "./input/parsing/reading.js";
+import { syntaxOf } from "./input/parsing/syntax.js";
+import { explain } from "./input/parsing/usage-errors.js";
 import { sayError } from "./output/output.js";
 
 const HELP_COLUMNS_MAX = 110;

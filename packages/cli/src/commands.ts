@@ -1,7 +1,7 @@
 import type { Argv } from "yargs";
 import type { Chosen, Heading } from "@raftkv/base/command";
-import { syntaxOf } from "./input/syntax.js";
-import { oneOf } from "./input/usage-errors.js";
+import { syntaxOf } from "./input/parsing/syntax.js";
+import { oneOf } from "./input/parsing/usage-errors.js";
 
 /** Registers a command with the parser. */
 export type Build = (parser: Argv, chosen: Chosen, heading: Heading) => Argv;

@@ -11,7 +11,7 @@ import { runCommandLine } from "./command-line.js";
 import type { Endpoint } from "./connect/endpoints.js";
 import { readNodeRows } from "./connect/node-table.js";
 import { sayError } from "./output/output.js";
-import { standardInput } from "./input/standard-input.js";
+import { standardInput } from "./input/files/standard-input.js";
 
 const KEYS = 200;
 const CONVERGE_LIMIT_MS = 20_000;

@@ -4,7 +4,7 @@ import { HEEDED_SIGNALS, IGNORES_HANGUP, endAsFirstProcessBy, hasHandler } from 
 import { EXIT } from "@raftkv/base/command";
 import { runCommandLine } from "./command-line.js";
 import { inheritedDescriptors } from "./base/descriptors.js";
-import { standardInput } from "./input/standard-input.js";
+import { standardInput } from "./input/files/standard-input.js";
 import { needsReader } from "./output/reader-gone.js";
 
 const descriptors = process.argv.includes("--") ? inheritedDescriptors() : [];

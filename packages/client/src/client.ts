@@ -63,7 +63,7 @@ import type {
   UndoRevisionOptions,
 } from "./history/past-options.js";
 import type { UndoResult } from "./history/undo.js";
-import { listQueues } from "./queue/inspect.js";
+import { listQueues } from "./queue/observation/inspect.js";
 import { OrderedQueue } from "./queue/ordered-queue.js";
 import type { OrderedQueueOptions } from "./queue/ordered-queue.js";
 import type { QueueOptions } from "./queue/queue-options.js";

@@ -59,9 +59,9 @@ export { OrderedQueue } from "./queue/ordered-queue.js";
 export type { KeyBacklog, OrderedJob, OrderedQueueOptions } from "./queue/ordered-queue.js";
 export { Worker } from "./queue/worker/worker.js";
 export { PermanentError } from "./queue/failures.js";
-export { queueMetrics } from "./queue/metrics.js";
-export type { DeadJob, QueueCounts, QueueStatus } from "./queue/inspect.js";
-export type { JobInfo, JobState } from "./queue/job-info.js";
+export { queueMetrics } from "./queue/observation/metrics.js";
+export type { DeadJob, QueueCounts, QueueStatus } from "./queue/observation/inspect.js";
+export type { JobInfo, JobState } from "./queue/observation/job-info.js";
 export type {
   Job,
   JobHandler,
@@ -70,8 +70,8 @@ export type {
   ScheduleOptions,
   WorkerOptions,
 } from "./queue/queue-options.js";
-export type { Schedule } from "./queue/schedules.js";
-export type { JobAddMessage, JobAttemptMessage } from "./queue/diagnostics.js";
+export type { Schedule } from "./queue/schedules/schedules.js";
+export type { JobAddMessage, JobAttemptMessage } from "./queue/observation/diagnostics.js";
 export type { RequestMessage } from "./requests/diagnostics.js";
 export { Stream } from "./stream/stream.js";
 export { StreamReading } from "./reading/reading.js";

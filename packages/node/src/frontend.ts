@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { LeaderHint } from "@raftkv/protocol";
 import { ANONYMOUS } from "./auth/login.js";
-import type { DiskSpace } from "./data-dir/disk-space.js";
+import type { DiskSpace } from "./data-dir/disks/disk-space.js";
 import type { RunOptions } from "./data-dir/drill.js";
 import type { Group } from "./group/group.js";
 import { inflightBytesMax } from "./group/inflight-bytes.js";
@@ -47,8 +47,8 @@ import {
   commandLimits,
   keptBytesMax,
   unreadBytesMax,
-} from "./settings/limits.js";
-import { answerMemoryBytes } from "./settings/memory-limit.js";
+} from "./settings/limits/limits.js";
+import { answerMemoryBytes } from "./settings/limits/memory-limit.js";
 
 type ServiceOptionsFromNode =
   | "authority"

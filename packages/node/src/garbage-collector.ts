@@ -6,7 +6,7 @@ import { runInNewContext } from "node:vm";
 import { setTimeout } from "@raftkv/base/timers";
 import { Periodic } from "./scheduling/periodic.js";
 import { MIB } from "./settings/numeric/numeric-setting.js";
-import { isMemoryTight } from "./settings/memory-limit.js";
+import { isMemoryTight } from "./settings/limits/memory-limit.js";
 
 /**
  * Makes V8 run a full garbage collection only once the heap has grown by 300%. V8 counts new buffers as heap growth,

@@ -1,7 +1,7 @@
 import type { Frontend } from "./frontend.js";
-import type { Fitness } from "./group/fitness.js";
+import type { Fitness } from "./group/leadership/fitness.js";
 import type { Group } from "./group/group.js";
-import { leave } from "./group/leave.js";
+import { leave } from "./group/leadership/leave.js";
 import type { PeerTransport } from "./peer/transport.js";
 
 interface Stopping {

@@ -11,8 +11,8 @@ export { findingLine, findingsOf } from "./service/findings.js";
 export { limitFindings } from "./service/holders/limit-findings.js";
 export type { Finding } from "./service/finding.js";
 export { backupConcerns, backupOf } from "./service/backup-concerns.js";
-export { keyFileOf, keyIdOf, readBackupKeys } from "./settings/backup-keys.js";
-export { locationOf, s3AddressOf } from "./settings/backup-location.js";
+export { keyFileOf, keyIdOf, readBackupKeys } from "./settings/backup/backup-keys.js";
+export { locationOf, s3AddressOf } from "./settings/backup/backup-location.js";
 // The simulator bundles these from their sources, and needs only their types.
 export type { Destination } from "./backup/destination.js";
 export type { unseal } from "./backup/format/seal.js";

@@ -1,4 +1,4 @@
-import type { NodeRecord } from "./data-dir/node-record.js";
+import type { NodeRecord } from "./data-dir/records/node-record.js";
 import { formatHostPort, isLoopback, parseHostPort } from "./settings/host-port.js";
 import type { HostPort } from "./settings/host-port.js";
 import type { Logger } from "./log-lines/logger.js";

@@ -1,14 +1,14 @@
 import type { ServerId } from "raft-ts";
 import type { Backup } from "./backup/ship/backup.js";
 import { lagText } from "./base/lag.js";
-import type { HungDisks } from "./data-dir/hung-disks.js";
+import type { HungDisks } from "./data-dir/disks/hung-disks.js";
 import type { Logger } from "./log-lines/logger.js";
 import { hungDiskText } from "./service/disk-findings.js";
 import type { ClusterSpace } from "./service/writes/cluster-space.js";
-import { FLAW } from "./group/fitness.js";
-import type { Candidate, Fitness } from "./group/fitness.js";
+import { FLAW } from "./group/leadership/fitness.js";
+import type { Candidate, Fitness } from "./group/leadership/fitness.js";
 import type { Group } from "./group/group.js";
-import { HandOver } from "./group/hand-over.js";
+import { HandOver } from "./group/leadership/hand-over.js";
 
 /**
  * A long entry holds up every member. So a leader counts as stuck only once another member has been past the entry for

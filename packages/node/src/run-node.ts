@@ -2,7 +2,7 @@ import { clearTimeout, setTimeout } from "@raftkv/base/timers";
 import { tuneCompiler } from "./compiler-flags.js";
 import { EXIT, exitCodeOf, isFailedRead, isRefusedSync } from "./base/errors.js";
 import { checkPlatform } from "./base/platform.js";
-import { RecoveredError } from "./data-dir/recovered-file.js";
+import { RecoveredError } from "./data-dir/records/recovered-file.js";
 import { remedyFor } from "./group/healing/remedy.js";
 import { neverWaitForStandardError } from "./log-lines/standard-streams.js";
 import { lastWriteText } from "./recovery/last-write.js";

@@ -1,6 +1,6 @@
 import type { Socket } from "node:net";
 import type { FileSystem, RaftOptions } from "raft-ts";
-import type { FileSystemSpace } from "./data-dir/disk-space.js";
+import type { FileSystemSpace } from "./data-dir/disks/disk-space.js";
 import type { CatchUpLimits } from "./group/replica/catch-up-limits.js";
 import type { NodeStatus } from "./service/status.js";
 import type { Protocol, Service } from "./service/service.js";

@@ -1,13 +1,13 @@
 import { join } from "node:path";
 import { LogWriter } from "raft-ts";
 import { loadAddon } from "raft-ts/internal/crc";
-import { demandMounted, markMounts } from "./data-dir/mount-marker.js";
+import { demandMounted, markMounts } from "./data-dir/disks/mount-marker.js";
 import { withDrill } from "./data-dir/drill.js";
 import { unrecordedDrillPort } from "./recovery/drill-port.js";
 import { FIRST_GROUP } from "./group/open-group.js";
 import { checkDataDirectory, createDirectory, opensAsWitness } from "./data-dir/identity.js";
 import { requireNoUnfinishedRestore, requireRestorable, warningsAboutRestored } from "./data-dir/restored.js";
-import { segmentBytes } from "./settings/limits.js";
+import { segmentBytes } from "./settings/limits/limits.js";
 import { ignoredVariables } from "./settings/ignored-variables.js";
 import { createLogger } from "./log-lines/logger.js";
 import type { LogContext } from "./log-lines/logger.js";
@@ -23,7 +23,7 @@ import type { NodeParts } from "./running-node.js";
 import { withOwnAddresses } from "./peer/own-addresses.js";
 import { tryAddresses } from "./net/try-addresses.js";
 import { logWalEvent } from "./log-lines/wal-events.js";
-import { requireWritable } from "./data-dir/writable-directory.js";
+import { requireWritable } from "./data-dir/disks/writable-directory.js";
 import type { NodeOptions } from "./settings/node-options.js";
 
 /**

@@ -1,9 +1,9 @@
 import type { Backup } from "./backup/ship/backup.js";
-import type { DiskSpace } from "./data-dir/disk-space.js";
-import type { HungDisks } from "./data-dir/hung-disks.js";
+import type { DiskSpace } from "./data-dir/disks/disk-space.js";
+import type { HungDisks } from "./data-dir/disks/hung-disks.js";
 import type { Frontend } from "./frontend.js";
 import type { Group } from "./group/group.js";
-import type { PreferredLeader } from "./group/preferred-leader.js";
+import type { PreferredLeader } from "./group/leadership/preferred-leader.js";
 import { Resignation } from "./resignation.js";
 import type { ResignationParts } from "./resignation.js";
 import type { SnapshotSpace } from "./group/snapshot/snapshot-space.js";

@@ -27,7 +27,7 @@ export {
 export * from "./disk/file-system-space.js";
 export type { KeyRange } from "@raftkv/base";
 export type { Change, KeyValue } from "./record/key-value.js";
-export { isUnreadable, levelFailure } from "./disk/level-failure.js";
+export { isUnreadable, levelFailure } from "./disk/level/level-failure.js";
 export type { LeaseSpan } from "./read/lease-marks.js";
 export type { MutationBatch } from "./mutation-batch.js";
 export type { StoreOptions } from "./options.js";

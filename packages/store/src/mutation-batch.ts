@@ -3,7 +3,7 @@ import type { PlacedPut } from "./memory/change-memory.js";
 import { invariant } from "./bytes/errors.js";
 import { changeOf } from "./record/key-value.js";
 import type { Change, KeyValue } from "./record/key-value.js";
-import { UNNOTED } from "./disk/pack-notes.js";
+import { UNNOTED } from "./disk/packs/pack-notes.js";
 import { keyValueOf, valued } from "./read/range.js";
 import { attachedKey } from "./record/record-keys.js";
 import type { Stamp } from "./record/stamp.js";

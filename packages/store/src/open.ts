@@ -8,7 +8,7 @@ import {
 } from "./checkpoint/checkpoint-file.js";
 import type { Checkpoint } from "./checkpoint/checkpoint-file.js";
 import { databasePath, generationsIn } from "./disk/generations.js";
-import { levelFailure } from "./disk/level-failure.js";
+import { levelFailure } from "./disk/level/level-failure.js";
 import type { StoreDisk, StoreOptions } from "./options.js";
 import { storeParts } from "./store-parts.js";
 import type { StoreParts } from "./store-parts.js";

@@ -15,7 +15,7 @@ import {
   StoreFailedError,
   invariant,
 } from "./bytes/errors.js";
-import { levelFailure } from "./disk/level-failure.js";
+import { levelFailure } from "./disk/level/level-failure.js";
 import { fileInMemory } from "./disk/pinned-files.js";
 import type { Change } from "./record/key-value.js";
 import type { LoadedRange } from "./read/loaded-range.js";

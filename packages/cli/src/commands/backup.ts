@@ -1,7 +1,7 @@
 import type { Argv } from "yargs";
 import type { Chosen } from "@raftkv/base/command";
 import { readPointOptions } from "../connect/read-point.js";
-import { backupOptions } from "../input/backup-source.js";
+import { backupOptions } from "../input/files/backup-source.js";
 import { END, KEY_OR_ALL, keyRangeOptions } from "../input/key-arguments.js";
 import {
   clusterOptions,

@@ -9,8 +9,8 @@ import { readPointOf, readPointOptions, revisionOf } from "../connect/read-point
 import type { ReadPointArguments } from "../connect/read-point.js";
 import { contentsOf } from "../export/export-format.js";
 import type { ExportSource } from "../export/export-source.js";
-import { backupOptions, withStoreOf } from "../input/backup-source.js";
-import type { BackupArguments } from "../input/backup-source.js";
+import { backupOptions, withStoreOf } from "../input/files/backup-source.js";
+import type { BackupArguments } from "../input/files/backup-source.js";
 import { END, KEY_OR_ALL, keyRangeOptions, rangeOrAll } from "../input/key-arguments.js";
 import type { OptionalKeyArguments } from "../input/key-arguments.js";
 import { toEtcdOptions } from "../migration/options.js";

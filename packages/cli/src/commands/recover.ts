@@ -6,7 +6,7 @@ import type { Argv } from "yargs";
 import type { Chosen, Context, ExitCode, Heading } from "@raftkv/base/command";
 import { CliError, EXIT, usageError } from "@raftkv/base/command";
 import { withNodeErrors } from "../base/node-errors.js";
-import { asCliError } from "../input/backup-source.js";
+import { asCliError } from "../input/files/backup-source.js";
 import { directoryArgument } from "../input/directory-argument.js";
 import { shownTimestamp } from "../input/timestamp.js";
 import { wholeNumber } from "../input/numbers.js";

@@ -27,8 +27,8 @@ import {
   optionWithDefault,
   textOption,
 } from "../input/shared-options.js";
-import { findKeyFile } from "../input/backup-key.js";
-import { holdsBackup } from "../input/backup-source.js";
+import { findKeyFile } from "../input/files/backup-key.js";
+import { holdsBackup } from "../input/files/backup-source.js";
 import { fileArgument } from "../input/directory-argument.js";
 import { parseDuration, parseLongDuration } from "../input/duration.js";
 import { say, sayJson, sayTable } from "../output/output.js";

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import type { Context } from "@raftkv/base/command";
 import { usageError } from "@raftkv/base/command";
 import { fileArgument } from "../input/directory-argument.js";
-import { readTextFile } from "../input/text-file.js";
+import { readTextFile } from "../input/files/text-file.js";
 
 export const CLIENT_DIR = "RAFTKV_CLIENT_DIR";
 export const CLIENT_FILES = {

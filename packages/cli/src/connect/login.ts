@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Context } from "@raftkv/base/command";
 import { formatDuration, usageError } from "@raftkv/base/command";
 import type { Login } from "@raftkv/launcher";
-import { isStandardInput } from "../input/standard-input.js";
+import { isStandardInput } from "../input/files/standard-input.js";
 import { fileArgument } from "../input/directory-argument.js";
 import { askPassword, readPassword } from "../input/password.js";
 

@@ -4,8 +4,8 @@ import { counted, usageError } from "@raftkv/base/command";
 import type { CliError } from "@raftkv/base/command";
 import { endLine, headLine } from "./export-format.js";
 import { base64Bytes } from "../input/byte-text.js";
-import { readValue } from "../input/standard-input.js";
-import type { NamedInput } from "../input/named-input.js";
+import { readValue } from "../input/files/standard-input.js";
+import type { NamedInput } from "../input/files/named-input.js";
 import type { Fields } from "./line-fields.js";
 
 const INSTEAD = "`raftkv import --from-etcd HOST:PORT` copies the keys from a running etcd";

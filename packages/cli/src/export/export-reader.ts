@@ -3,7 +3,7 @@ import { LINE_FIELDS, parseExportLine } from "./export-format.js";
 import type { FurtherCounts } from "./export-format.js";
 import { badLine, fieldsOf } from "./line-fields.js";
 import type { RecordLine, StreamLine } from "./stream-lines.js";
-import { linesOf } from "../input/lines.js";
+import { linesOf } from "../input/files/lines.js";
 import type { Fields } from "./line-fields.js";
 
 /** The warnings are capped, so that a file from another program does not flood the terminal. */

@@ -1,6 +1,6 @@
 import { NOT_TEXT, decodeText } from "@raftkv/base";
 import { usageError } from "@raftkv/base/command";
-import { bytesOf } from "./arguments.js";
+import { bytesOf } from "./parsing/arguments.js";
 import { describeLoneSurrogate, hasLoneSurrogate } from "./text.js";
 import { textOf } from "../output/output.js";
 

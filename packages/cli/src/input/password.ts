@@ -6,7 +6,7 @@ import { endBy } from "@raftkv/launcher";
 import type { Context } from "@raftkv/base/command";
 import { usageError } from "@raftkv/base/command";
 import { fileArgument } from "./directory-argument.js";
-import { isStandardInput } from "./standard-input.js";
+import { isStandardInput } from "./files/standard-input.js";
 
 /** The size limit for a password file. The client library enforces a smaller limit on the password itself. */
 const FILE_BYTES_MAX = 64 * 1024;

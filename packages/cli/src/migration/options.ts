@@ -1,7 +1,7 @@
 import type { Argv } from "yargs";
 import { usageError } from "@raftkv/base/command";
 import { flagOption, textOption } from "../input/shared-options.js";
-import { bytesOf } from "../input/arguments.js";
+import { bytesOf } from "../input/parsing/arguments.js";
 import { wholeNumber } from "../input/numbers.js";
 
 /** How far above etcd's revision the target starts. The gap is so large that etcd cannot catch up during an import. */

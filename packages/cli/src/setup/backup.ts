@@ -11,7 +11,7 @@ import {
   s3AddressOf,
 } from "@raftkv/node/internal/light";
 import { usageError } from "@raftkv/base/command";
-import { readTextFile } from "../input/text-file.js";
+import { readTextFile } from "../input/files/text-file.js";
 import { BACKUP_KEY, SETTINGS_FILE, VERIFY_EVERY, installerFiles } from "./folders.js";
 import type { Backup } from "./folders.js";
 import type { Machine } from "./machines.js";

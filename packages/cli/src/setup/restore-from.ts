@@ -2,8 +2,8 @@ import { setTimeout as pause } from "node:timers/promises";
 import { shellWord } from "@raftkv/node/visible-text";
 import type { Context } from "@raftkv/base/command";
 import { usageError } from "@raftkv/base/command";
-import { requireLatest, withBackup } from "../input/backup-source.js";
-import type { BackupArguments, OpenBackup } from "../input/backup-source.js";
+import { requireLatest, withBackup } from "../input/files/backup-source.js";
+import type { BackupArguments, OpenBackup } from "../input/files/backup-source.js";
 import { shownTimestamp } from "../input/timestamp.js";
 
 /** A working backup lags by less than this. If the backup cannot be read, a copy takes the moment this long ago. */

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { wholeCertificates } from "@raftkv/node/files";
 import { usageError } from "@raftkv/base/command";
 import { CLIENT_FILES } from "../connect/client-folder.js";
-import { readTextFile } from "../input/text-file.js";
+import { readTextFile } from "../input/files/text-file.js";
 import { Authority } from "./authority.js";
 import { backupFiles, readBackup } from "./backup.js";
 import { REMOVED, clientFolder, membersFile, nodeFolder } from "./folders.js";

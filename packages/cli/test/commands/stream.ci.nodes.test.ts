@@ -6,7 +6,7 @@ import { PATIENCE_MS, until } from "@raftkv/kit";
 import { PATIENTLY } from "../support/captured.js";
 import { runCommandLine } from "../../dist/command-line.js";
 import { parseTimestamp } from "../../dist/input/timestamp.js";
-import { recordLines } from "../../dist/input/lines.js";
+import { recordLines } from "../../dist/input/files/lines.js";
 import { commandsOnOneNode } from "../support/one-node-commands.js";
 
 const piped = (text: string | Buffer) => ({ input: Buffer.from(text) });

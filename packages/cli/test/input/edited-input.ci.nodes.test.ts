@@ -3,7 +3,7 @@ import { expect } from "chai";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { startCluster } from "@raftkv/kit/cluster";
 import { repeatedField } from "../../dist/input/repeated-field.js";
-import { linesOf } from "../../dist/input/lines.js";
+import { linesOf } from "../../dist/input/files/lines.js";
 import { PATIENTLY, raftkv } from "../support/captured.js";
 
 const head = (keys: number): string => `{"format":"raftkv-export","version":1,"revision":3,"keys":${keys}}`;

@@ -31,7 +31,7 @@ describe("a command whose standard input is a pipe", () => {
   });
 
   it("tells it from a file, for which `stream append` does not wait out an outage", async () => {
-    const module = new URL("../../dist/input/standard-input.js", import.meta.url);
+    const module = new URL("../../dist/input/files/standard-input.js", import.meta.url);
     const program = `import("${module.href}").then((m) => console.log(m.standardInput() instanceof fs.ReadStream))`;
     const node = `"$NODE" -e '${program}'`;
     expect(await shell(`echo | ${node}; ${node} <"$BIN"`)).to.equal("false\ntrue\n");

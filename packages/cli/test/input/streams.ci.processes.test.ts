@@ -9,7 +9,7 @@ import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { CliError } from "@raftkv/base/command";
 import { directoryForEachTest } from "@raftkv/kit";
-import { readValue } from "../../dist/input/standard-input.js";
+import { readValue } from "../../dist/input/files/standard-input.js";
 import { raftkv } from "../support/captured.js";
 import { deadEndpoint } from "../support/fake-node.js";
 

@@ -11,7 +11,7 @@ import type { StmBody } from "../recipes/stm-attempt.js";
 import type { StmContext } from "../recipes/stm.js";
 import type { StreamContext } from "../reading/stream-context.js";
 import type { Stream } from "../stream/stream.js";
-import { Calendar } from "./calendar.js";
+import { Calendar } from "./schedules/calendar.js";
 import { ClusterClock } from "./clock.js";
 import { Layout, endOf } from "./layout.js";
 import type { Isolation } from "./worker/isolation.js";

@@ -9,7 +9,7 @@ import type { Stm } from "../recipes/stm-attempt.js";
 import type { Schema } from "../model/schema.js";
 import { PRIORITIES } from "./extras.js";
 import type { Priority } from "./extras.js";
-import type { JobState } from "./job-info.js";
+import type { JobState } from "./observation/job-info.js";
 
 export interface QueueOptions<Input = unknown, Output = Input> {
   /** Checks a job's data when the job is added, and again before a handler gets it. */

@@ -22,13 +22,13 @@ import { Claims } from "./claims.js";
 import { refreshWithin } from "./clock.js";
 import { queueContext } from "./context.js";
 import type { QueueClient, QueueContext } from "./context.js";
-import { currentTrace } from "./diagnostics.js";
+import { currentTrace } from "./observation/diagnostics.js";
 import { isEmpty } from "./extras.js";
 import type { Extras } from "./extras.js";
-import { countJobs, readStatus, timeOf } from "./inspect.js";
-import type { DeadJob, QueueCounts, QueueStatus } from "./inspect.js";
-import { JOB_STATES, readJob, readJobs } from "./job-info.js";
-import type { JobInfo } from "./job-info.js";
+import { countJobs, readStatus, timeOf } from "./observation/inspect.js";
+import type { DeadJob, QueueCounts, QueueStatus } from "./observation/inspect.js";
+import { JOB_STATES, readJob, readJobs } from "./observation/job-info.js";
+import type { JobInfo } from "./observation/job-info.js";
 import { encodeJob } from "./layout.js";
 import { nameInLine } from "./lines.js";
 import { ADD_OPTIONS, JOB_OPTIONS, LIST_OPTIONS, QUEUE_OPTIONS, SCHEDULE_OPTIONS } from "./queue-options.js";
@@ -49,8 +49,8 @@ import type {
   ScheduleOptions,
   WorkerOptions,
 } from "./queue-options.js";
-import { declareSchedule, doubtAbout, listSchedules } from "./schedules.js";
-import type { Schedule } from "./schedules.js";
+import { declareSchedule, doubtAbout, listSchedules } from "./schedules/schedules.js";
+import type { Schedule } from "./schedules/schedules.js";
 import { waitForJob } from "./waiting.js";
 import { Worker } from "./worker/worker.js";
 

@@ -6,8 +6,8 @@ import { get } from "../model/operations.js";
 import type { RequestOptions } from "../options/options.js";
 import { waitWithin } from "../requests/wait-within.js";
 import type { QueueContext } from "./context.js";
-import { describeEnded } from "./job-info.js";
-import type { JobInfo } from "./job-info.js";
+import { describeEnded } from "./observation/job-info.js";
+import type { JobInfo } from "./observation/job-info.js";
 import { decodeJob, isEntryName } from "./layout.js";
 
 export async function waitForJob(

@@ -3,7 +3,7 @@ import type { Mutant } from "@raftkv/kit";
 
 const ofOrder = (file: string) => mutantsIn(`queue/${file}.ts`, "queue/order");
 const ofAttempts = (file: string) => mutantsIn(`queue/${file}.ts`, "queue/attempts");
-const ofSchedules = (file: string) => mutantsIn(`queue/${file}.ts`, "queue/schedules");
+const ofSchedules = (file: string) => mutantsIn(`queue/${file}.ts`, "queue/schedules/schedules");
 const ofRuns = (file: string) => mutantsIn(`queue/${file}.ts`, "queue/runs");
 const ofKeys = (file: string) => mutantsIn(`queue/${file}.ts`, "queue/keyed");
 const ofWaits = mutantsIn("queue/waiting.ts", "queue/waiting");
@@ -77,8 +77,11 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     "{ ...this.stored, crashes: 0 }",
     "this.stored",
   ]),
-  ofSchedules("schedules")("C19", "a change skips a time that is due", ["oldAtMs <= nowMs", "oldAtMs <= 0"]),
-  ofSchedules("schedules")("C19", "a change forgets the missed times", [
+  ofSchedules("schedules/schedules")("C19", "a change skips a time that is due", [
+    "oldAtMs <= nowMs",
+    "oldAtMs <= 0",
+  ]),
+  ofSchedules("schedules/schedules")("C19", "a change forgets the missed times", [
     "return [missed, nowMs];",
     "return [0 * missed, nowMs];",
   ]),
@@ -115,7 +118,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     "return;",
   ]),
   ofRuns("changes")("C21", "a removed job is shown as done", ["dead + id, result + id", "dead + id, result"]),
-  ofSchedules("schedules")("C19", "a change lets a schedule overlap itself", [
+  ofSchedules("schedules/schedules")("C19", "a change lets a schedule overlap itself", [
     "lastId: oldSchedule?.lastId",
     "lastId: undefined",
   ]),

@@ -3,7 +3,7 @@ import { TLSSocket } from "node:tls";
 import { MEMBER_USER, ROOT } from "@raftkv/fsm";
 import type { UsersView } from "@raftkv/fsm";
 import type { ClientOrigin } from "@raftkv/protocol/peer";
-import { isServerOf } from "../settings/certificates.js";
+import { isServerOf } from "../settings/tls/certificates.js";
 import { storedName } from "./names.js";
 
 /** The identity behind a request. It holds no permissions; they are looked up for each authorization. */

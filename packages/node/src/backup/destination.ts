@@ -1,5 +1,5 @@
-import { readBackupKeys } from "../settings/backup-keys.js";
-import type { BackupKeys } from "../settings/backup-keys.js";
+import { readBackupKeys } from "../settings/backup/backup-keys.js";
+import type { BackupKeys } from "../settings/backup/backup-keys.js";
 import type { Environment } from "../settings/settings.js";
 import { BackupError, isDamage } from "./errors.js";
 import { Folder } from "./format/folder.js";

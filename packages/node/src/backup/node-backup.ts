@@ -1,7 +1,7 @@
 import type { Group } from "../group/group.js";
 import type { Serving } from "../group/serving.js";
 import type { Logger } from "../log-lines/logger.js";
-import { KEY_FILE_ALLOWED } from "../settings/backup-keys.js";
+import { KEY_FILE_ALLOWED } from "../settings/backup/backup-keys.js";
 import type { NodeOptions } from "../settings/node-options.js";
 import { ConfigurationError } from "../settings/settings.js";
 import { Destination } from "./destination.js";

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { isWildcard, parseHostPort } from "../settings/host-port.js";
 import type { HostPort } from "../settings/host-port.js";
 import type { NodeOptions } from "../settings/node-options.js";
-import { syncDirectory } from "./durable-file.js";
+import { syncDirectory } from "./records/durable-file.js";
 import { ownClientOf, readRecord } from "./identity.js";
 import { BEFORE_RESTORE } from "./move-aside.js";
 

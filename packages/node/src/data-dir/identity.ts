@@ -2,17 +2,17 @@
 import { createHash, randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { checkedJson, parseCheckedJson } from "./checked-json.js";
-import { replaceFileDurably, syncDirectory } from "./durable-file.js";
+import { checkedJson, parseCheckedJson } from "./records/checked-json.js";
+import { replaceFileDurably, syncDirectory } from "./records/durable-file.js";
 import { StaleDiskError } from "./stale-disk.js";
-import { readRecovered, RecoveredError } from "./recovered-file.js";
+import { readRecovered, RecoveredError } from "./records/recovered-file.js";
 import { DataDirectoryError } from "../base/errors.js";
 import { whyNotFound } from "../settings/founding.js";
 import { holdsStore } from "../settings/holds-data.js";
 import { formatHostPort } from "../settings/host-port.js";
 import type { InitialMember, NodeOptions } from "../settings/node-options.js";
 import { ConfigurationError } from "../settings/settings.js";
-import type { MemberRecord, NodeRecord } from "./node-record.js";
+import type { MemberRecord, NodeRecord } from "./records/node-record.js";
 
 const FORMAT = 1;
 /** The format until a restored node has founded its cluster. Versions that would skip the jump refuse it (B9). */

@@ -2,7 +2,7 @@ import { existsSync, readdirSync, renameSync, rmdirSync } from "node:fs";
 import { basename, join } from "node:path";
 import { DataDirectoryError } from "../base/errors.js";
 import type { NodeOptions } from "../settings/node-options.js";
-import { syncDirectory } from "./durable-file.js";
+import { syncDirectory } from "./records/durable-file.js";
 import {
   createDirectory,
   membersAtStart,

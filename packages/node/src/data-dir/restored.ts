@@ -5,7 +5,7 @@ import { DataDirectoryError } from "../base/errors.js";
 import type { NodeOptions } from "../settings/node-options.js";
 import { ConfigurationError } from "../settings/settings.js";
 import { clusterIdOf, readRecord, recordPath } from "./identity.js";
-import type { NodeRecord } from "./node-record.js";
+import type { NodeRecord } from "./records/node-record.js";
 
 /** This folder exists while a restore or a recovery is under way. If it remains, that did not finish. */
 export const restoringOf = (dataDir: string): string => join(dataDir, "restoring");

@@ -1,4 +1,4 @@
-import type { NodeRecord } from "./node-record.js";
+import type { NodeRecord } from "./records/node-record.js";
 
 /** A peer remembers a later state of this server than the data directory holds: votes or entries were lost (R27). */
 export class StaleDiskError extends Error {

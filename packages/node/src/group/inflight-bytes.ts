@@ -1,6 +1,6 @@
 import type { Logger } from "../log-lines/logger.js";
-import { clientFrameBytes } from "../settings/limits.js";
-import type { FrameSizes } from "../settings/limits.js";
+import { clientFrameBytes } from "../settings/limits/limits.js";
+import type { FrameSizes } from "../settings/limits/limits.js";
 import type { NodeOptions } from "../settings/node-options.js";
 import { entryBytes } from "./writes/entry-bodies.js";
 

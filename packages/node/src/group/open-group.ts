@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { NewerFormatError } from "@raftkv/fsm";
 import type { StoreFailedError } from "@raftkv/store";
 import { Raft, groupId, logIndex } from "raft-ts";
-import { storeBufferSizes } from "../settings/memory-limit.js";
+import { storeBufferSizes } from "../settings/limits/memory-limit.js";
 import type { RaftRestart } from "raft-ts";
 import { createDirectory, isWitness } from "../data-dir/identity.js";
 import { DataDirectoryError } from "../base/errors.js";

@@ -5,7 +5,7 @@ import { ROOT } from "@raftkv/fsm";
 import type { Command, StateMachine, UsersChange } from "@raftkv/fsm";
 import type { Store } from "@raftkv/store";
 import { firstRevisionAfter } from "../base/revision-clock.js";
-import type { NodeRecord } from "../data-dir/node-record.js";
+import type { NodeRecord } from "../data-dir/records/node-record.js";
 
 /** Every version with --initial-auth has this log format, so it is set without waiting for a member that is down (F10). */
 const INITIAL_AUTH_FORMAT = 14;

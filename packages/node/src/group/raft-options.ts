@@ -1,7 +1,7 @@
 // Derives the Raft core's options and timings from the node's settings, and decides how long an idle server may sleep.
 import { DEFAULT_RAFT_LIMITS, serverId } from "raft-ts";
 import type { Configuration, RaftOptions, RaftStatus, ServerId } from "raft-ts";
-import type { NodeRecord } from "../data-dir/node-record.js";
+import type { NodeRecord } from "../data-dir/records/node-record.js";
 import { NUMERIC_SETTINGS } from "../settings/numeric/table.js";
 import type { NodeOptions } from "../settings/node-options.js";
 import { inflightBytesMax } from "./inflight-bytes.js";

@@ -2,7 +2,7 @@ import type { Store } from "@raftkv/store";
 import type { ServerId } from "raft-ts";
 import { SPACE } from "../base/space-level.js";
 import type { SpaceReport } from "../base/space-level.js";
-import type { DiskSpace } from "../data-dir/disk-space.js";
+import type { DiskSpace } from "../data-dir/disks/disk-space.js";
 import type { Group } from "./group.js";
 import type { GroupSnapshots } from "./snapshot/group-snapshots.js";
 import { isStoreGone } from "./upkeep/store-gone.js";

@@ -23,7 +23,7 @@ import type { StatusSource } from "../service/status.js";
 import { foreignWarning } from "../peer/formation/foreign-members.js";
 import { guardAgainstPages } from "./browsers.js";
 import type { TakePiece } from "../group/snapshot/save.js";
-import { hasOwnBandwidth } from "../settings/operator-limits.js";
+import { hasOwnBandwidth } from "../settings/limits/operator-limits.js";
 import { ResumableSaves } from "./resumable-saves.js";
 import { sendSaved } from "./snapshot-response.js";
 import { announceSize } from "./snapshot-size.js";

@@ -4,7 +4,7 @@ import { Gauge, Registry, collectDefaultMetrics } from "prom-client";
 import type { Counter } from "prom-client";
 import { ReplicaDiffersError } from "../base/errors.js";
 import { registerFamily } from "../base/metric-family.js";
-import type { DiskSpace } from "../data-dir/disk-space.js";
+import type { DiskSpace } from "../data-dir/disks/disk-space.js";
 import type { Group } from "../group/group.js";
 import type { HashChecksState } from "../group/replica/hash-checks.js";
 import { droppedLines } from "../log-lines/standard-streams.js";

@@ -4,9 +4,9 @@ import { fileSystemSpace } from "@raftkv/store";
 import { Destination } from "../backup/destination.js";
 import { openConfigFile } from "../settings/config-file.js";
 import { checkPlatform } from "../base/platform.js";
-import { demandMounted } from "../data-dir/mount-marker.js";
-import type { FileSystemSpace } from "../data-dir/disk-space.js";
-import { fileSystemsOf } from "../data-dir/file-systems.js";
+import { demandMounted } from "../data-dir/disks/mount-marker.js";
+import type { FileSystemSpace } from "../data-dir/disks/disk-space.js";
+import { fileSystemsOf } from "../data-dir/disks/file-systems.js";
 import { FIRST_GROUP } from "../group/open-group.js";
 import { ListenError } from "../base/errors.js";
 import { formatHostPort } from "../settings/host-port.js";
@@ -17,18 +17,18 @@ import {
   requireRestorable,
   warningsAboutRestored,
 } from "../data-dir/restored.js";
-import { hasHadCluster } from "../data-dir/cluster-file.js";
+import { hasHadCluster } from "../data-dir/records/cluster-file.js";
 import { NUMERIC_SETTINGS } from "../settings/numeric/table.js";
 import { readNodeOptions } from "../settings/options.js";
-import { readQuarantine } from "../data-dir/quarantine.js";
+import { readQuarantine } from "../data-dir/records/quarantine.js";
 import { SETTINGS } from "../settings/setting-table.js";
 import { environmentNameOf } from "../settings/settings.js";
 import type { Environment } from "../settings/settings.js";
 import { SETTING_NAMES, refuseUnknown } from "../settings/unknown-settings.js";
-import { readCertificates, warningsAbout } from "../settings/certificates.js";
-import type { CertificateFiles } from "../settings/certificates.js";
+import { readCertificates, warningsAbout } from "../settings/tls/certificates.js";
+import type { CertificateFiles } from "../settings/tls/certificates.js";
 import { tryAddress } from "../net/try-addresses.js";
-import { requireWritable } from "../data-dir/writable-directory.js";
+import { requireWritable } from "../data-dir/disks/writable-directory.js";
 import type { NodeOptions } from "../settings/node-options.js";
 import { Settings } from "../settings/sources.js";
 import type { RawNodeOptions } from "../settings/sources.js";

@@ -2,11 +2,11 @@
 import { existsSync, readdirSync, renameSync, rmSync, rmdirSync } from "node:fs";
 import { basename, join } from "node:path";
 import { DataDirectoryError } from "../base/errors.js";
-import { syncDirectory } from "../data-dir/durable-file.js";
+import { syncDirectory } from "../data-dir/records/durable-file.js";
 import { createDirectory } from "../data-dir/identity.js";
 import { BEFORE_RESTORE, moveContents, partOf } from "../data-dir/move-aside.js";
-import type { NodeRecord } from "../data-dir/node-record.js";
-import { RECOVERED_FILE } from "../data-dir/recovered-file.js";
+import type { NodeRecord } from "../data-dir/records/node-record.js";
+import { RECOVERED_FILE } from "../data-dir/records/recovered-file.js";
 import { restoringOf } from "../data-dir/restored.js";
 import { NODE_FILES, endStaging, marksOf, recordIn, setAside } from "./replace-data.js";
 

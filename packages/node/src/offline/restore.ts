@@ -12,14 +12,14 @@ import {
 } from "@raftkv/store";
 import type { Checkpoint, SnapshotAbout, SnapshotWriter } from "@raftkv/store";
 import { standbysIn } from "../backup/promise/record.js";
-import { demandMounted, markMounts, markerOf } from "../data-dir/mount-marker.js";
+import { demandMounted, markMounts, markerOf } from "../data-dir/disks/mount-marker.js";
 import { DataDirectoryError } from "../base/errors.js";
 import { FIRST_GROUP } from "../group/open-group.js";
 import { changedHead, replayedDigest, originOf } from "../group/snapshot/restored-head.js";
 import { createDirectory, newRecord, saveRecord } from "../data-dir/identity.js";
 import { ConfigurationError } from "../settings/settings.js";
 import { refuseUnknown } from "../settings/unknown-settings.js";
-import { requireWritable } from "../data-dir/writable-directory.js";
+import { requireWritable } from "../data-dir/disks/writable-directory.js";
 import type { InitialMember } from "../settings/node-options.js";
 
 const READ_BYTES = 1024 * 1024;

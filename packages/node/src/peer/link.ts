@@ -4,7 +4,7 @@
 import { LANES } from "@raftkv/protocol/peer";
 import type { AnyLane, Lane, PeerIdentity } from "@raftkv/protocol/peer";
 import { serverId } from "raft-ts";
-import type { MemberRecord } from "../data-dir/node-record.js";
+import type { MemberRecord } from "../data-dir/records/node-record.js";
 import { formatHostPort } from "../settings/host-port.js";
 import { ForwardLane } from "./forward-lane.js";
 import type { PeerRefusal } from "./formation/peer-refusals.js";

@@ -1,6 +1,6 @@
 import { isIP } from "node:net";
 import { NameBook } from "@raftkv/protocol/internal/names";
-import { ADDRESSES_FILE, readAddresses, saveAddresses } from "../data-dir/addresses-file.js";
+import { ADDRESSES_FILE, readAddresses, saveAddresses } from "../data-dir/records/addresses-file.js";
 import type { Logger } from "../log-lines/logger.js";
 import { ownAddresses } from "./own-addresses.js";
 import { parseHostPort } from "../settings/host-port.js";

@@ -1,7 +1,7 @@
 import { isIP } from "node:net";
 import { systemLookup } from "@raftkv/protocol/internal/names";
 import { clearTimeout, setTimeout } from "@raftkv/base/timers";
-import { readAddresses } from "../data-dir/addresses-file.js";
+import { readAddresses } from "../data-dir/records/addresses-file.js";
 import type { ListenAddress } from "../net/listen.js";
 import type { NodeOptions } from "../settings/node-options.js";
 

@@ -5,9 +5,9 @@
 // - A "clone" was told that it is one, and dials nobody.
 // - A "calledClone" is a clone that a member has dialled. It asks all members whether it may be the member again.
 import { randomBytes } from "node:crypto";
-import { cloneAdvice, forgetClone, readClone, saveClone } from "../data-dir/clone-file.js";
+import { cloneAdvice, forgetClone, readClone, saveClone } from "../data-dir/records/clone-file.js";
 import { StaleDiskError } from "../data-dir/stale-disk.js";
-import { RecoveredError, saveRecovered } from "../data-dir/recovered-file.js";
+import { RecoveredError, saveRecovered } from "../data-dir/records/recovered-file.js";
 import { formatHostPort } from "../settings/host-port.js";
 import { foreignWarning } from "./formation/foreign-members.js";
 import type { PeerRefusal } from "./formation/peer-refusals.js";

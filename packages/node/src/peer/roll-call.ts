@@ -6,7 +6,7 @@ import { NameBook } from "@raftkv/protocol/internal/names";
 import { clearTimeout, setTimeout } from "@raftkv/base/timers";
 import { majority } from "raft-ts";
 import { withResolvers } from "../base/with-resolvers.js";
-import { readAddresses } from "../data-dir/addresses-file.js";
+import { readAddresses } from "../data-dir/records/addresses-file.js";
 import { createLogger } from "../log-lines/logger.js";
 import { LiveCertificates } from "../net/tls/live-certificates.js";
 import type { NodeOptions } from "../settings/node-options.js";

@@ -8,7 +8,7 @@ import type { PackedFrame } from "@raftkv/protocol";
 import type { Lane, PeerHello, PeerIdentity } from "@raftkv/protocol/peer";
 import type { SpaceReport } from "../base/space-level.js";
 import type { FitnessReport } from "../base/fitness-report.js";
-import type { MemberRecord } from "../data-dir/node-record.js";
+import type { MemberRecord } from "../data-dir/records/node-record.js";
 import { largestWriteBytes } from "../group/inflight-bytes.js";
 import { LiveCertificates } from "../net/tls/live-certificates.js";
 import type { HostPort } from "../settings/host-port.js";

@@ -1,6 +1,6 @@
 import type { LogFloor, PeerIdentity } from "@raftkv/protocol/peer";
 import type { RaftStatus } from "raft-ts";
-import { readWatermarks, saveWatermarks } from "../data-dir/watermarks-file.js";
+import { readWatermarks, saveWatermarks } from "../data-dir/records/watermarks-file.js";
 
 /** The interval for saving raised watermarks. They are also saved when a member disconnects or this node stops. */
 const SAVE_MS = 30_000;

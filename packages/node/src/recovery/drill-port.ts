@@ -1,6 +1,6 @@
 import { drillOf, firstDrillPort, hasDrill, hasUsualAddress } from "../data-dir/drill.js";
 import { readRecord } from "../data-dir/identity.js";
-import type { NodeRecord } from "../data-dir/node-record.js";
+import type { NodeRecord } from "../data-dir/records/node-record.js";
 import { tryAddress } from "../net/try-addresses.js";
 import { ownAddresses } from "../peer/own-addresses.js";
 import { parseHostPort } from "../settings/host-port.js";

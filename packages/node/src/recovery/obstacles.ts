@@ -2,7 +2,7 @@
 import type { PeerIdentity } from "@raftkv/protocol/peer";
 import { majority } from "raft-ts";
 import type { ClusterBackup } from "../backup/replay/catalog.js";
-import type { NodeRecord } from "../data-dir/node-record.js";
+import type { NodeRecord } from "../data-dir/records/node-record.js";
 import type { Answers } from "../peer/roll-call.js";
 import { isNewer } from "./survivor-log.js";
 import type { Position, SurvivorLog } from "./survivor-log.js";

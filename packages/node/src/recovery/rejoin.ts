@@ -9,7 +9,7 @@ import { LOG_FORMAT } from "@raftkv/fsm";
 import type { PeerIdentity } from "@raftkv/protocol/peer";
 import { endDrill, hasDrill } from "../data-dir/drill.js";
 import { membersAtStart, newRecord, saveRecord } from "../data-dir/identity.js";
-import type { NodeRecord } from "../data-dir/node-record.js";
+import type { NodeRecord } from "../data-dir/records/node-record.js";
 import { earlierServerOf, putBack } from "../offline/put-back.js";
 import {
   endStaging,

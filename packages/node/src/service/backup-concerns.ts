@@ -2,7 +2,7 @@
 // they agree. The "promise" is the cluster's record of the backup that it expects (location, key and retention), and a
 // "finding" is a deviation from it.
 import { BACKUP_OVERDUE_MS } from "../scheduling/overdue.js";
-import { restoreCommand } from "../settings/backup-location.js";
+import { restoreCommand } from "../settings/backup/backup-location.js";
 import type { NodeStatus } from "./status.js";
 import type { BackupFinding, BackupPromise } from "../backup/promise/findings.js";
 import type { BackupStatus } from "../backup/ship/backup.js";

@@ -1,7 +1,7 @@
 import { allowedValues, parseNumeric } from "./numeric/numeric-setting.js";
 import { AUTO_DEFAULTS, NUMERIC_SETTINGS } from "./numeric/table.js";
 import type { NumericName, NumericValues } from "./numeric/table.js";
-import { defaultOf } from "./memory-limit.js";
+import { defaultOf } from "./limits/memory-limit.js";
 import type { NodeOptions } from "./node-options.js";
 import { ConfigurationError } from "./settings.js";
 import { SETTING_NAMES, refuseUnknown } from "./unknown-settings.js";

@@ -1,4 +1,4 @@
-import type { CertificateFiles } from "./certificates.js";
+import type { CertificateFiles } from "./tls/certificates.js";
 import type { HostPort } from "./host-port.js";
 import type { NumericValues } from "./numeric/table.js";
 import type { LogLevel, LogStyle } from "./log-levels.js";

@@ -1,6 +1,6 @@
 import { MEMBERS_MAX, isMemberName } from "@raftkv/protocol/member-name";
 import { parseFsmSyncMode } from "@raftkv/store/sync-mode";
-import { readBackupOptions } from "./backup-options.js";
+import { readBackupOptions } from "./backup/backup-options.js";
 import { openConfigFile } from "./config-file.js";
 import { directoryPath, filePath } from "./given-path.js";
 import { holdsData } from "./holds-data.js";
@@ -15,7 +15,7 @@ import {
 import type { HostPort } from "./host-port.js";
 import { allowedValues, parseNumeric } from "./numeric/numeric-setting.js";
 import { AUTO_DEFAULTS, NUMERIC_SETTINGS } from "./numeric/table.js";
-import { defaultOf } from "./memory-limit.js";
+import { defaultOf } from "./limits/memory-limit.js";
 import type { NumericName, NumericValues } from "./numeric/table.js";
 import { LOG_LEVELS, LOG_STYLES } from "./log-levels.js";
 import type { LogLevel, LogStyle } from "./log-levels.js";
@@ -26,7 +26,7 @@ import type { Environment } from "./settings.js";
 import { Settings } from "./sources.js";
 import type { RawNodeOptions } from "./sources.js";
 import { SETTING_NAMES, refuseUnknown } from "./unknown-settings.js";
-import { readTlsOptions } from "./tls-options.js";
+import { readTlsOptions } from "./tls/tls-options.js";
 
 const NAME_ALLOWED =
   "1 to 64 letters, digits, dots, dashes or underscores, beginning with a letter or a digit";

@@ -7,7 +7,7 @@ import type { AuthChange } from "@raftkv/protocol";
 import { StoreCorruptError } from "@raftkv/store";
 import { expect } from "chai";
 import { withoutKeys } from "../../dist/auth/authority.js";
-import { saveQuarantine } from "../../dist/data-dir/quarantine.js";
+import { saveQuarantine } from "../../dist/data-dir/records/quarantine.js";
 import { ReplicaDiffersError } from "../../dist/base/errors.js";
 import { whereOf } from "../../dist/group/replica/checked-part.js";
 import { ask } from "../support/http.js";

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
-import { parseCheckedJson } from "../../dist/data-dir/checked-json.js";
+import { parseCheckedJson } from "../../dist/data-dir/records/checked-json.js";
 import { exitCodeOf } from "../../dist/base/errors.js";
 
 function withBitFlipped(text: string, bit: number): string {

@@ -3,8 +3,8 @@
 import { closeWithTest, stoppedClock } from "@raftkv/kit";
 import { nextTurn } from "@raftkv/base/timers";
 import { expect } from "chai";
-import { COPIES, DiskSpace } from "../../dist/data-dir/disk-space.js";
-import type { FileSystemSpace } from "../../dist/data-dir/disk-space.js";
+import { COPIES, DiskSpace } from "../../dist/data-dir/disks/disk-space.js";
+import type { FileSystemSpace } from "../../dist/data-dir/disks/disk-space.js";
 import { SmallDisk } from "../support/small-disk.js";
 import { loggerInto } from "../support/plain-parts.js";
 

@@ -1,7 +1,7 @@
 import { mutantsIn } from "@raftkv/kit";
 import type { Mutant } from "@raftkv/kit";
 
-const diskSpace = mutantsIn("data-dir/disk-space.ts", "data-dir/disk-space");
+const diskSpace = mutantsIn("data-dir/disks/disk-space.ts", "data-dir/disks/disk-space");
 const readPath = mutantsIn("service/reads/read-path.ts", "native/lease-ended-reads");
 const group = mutantsIn("group/group.ts", "group/group");
 

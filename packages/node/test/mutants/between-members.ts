@@ -11,14 +11,15 @@ const judge = mutantsIn("peer/judge.ts", "peer/judge");
 const admission = mutantsIn("peer/peer-admission.ts", "peer/clones");
 const standing = mutantsIn("peer/own-standing.ts", "peer/clones");
 const pace = mutantsIn("group/raft-options.ts", "scheduling/quiet");
-const checked = mutantsIn("data-dir/checked-json.ts", "data-dir/checked-record");
+const checked = mutantsIn("data-dir/records/checked-json.ts", "data-dir/checked-record");
 
 /** Errors in what members do for each other, and in what they know of each other. */
 export const BETWEEN_MEMBERS: readonly Mutant[] = [
-  mutantsIn("group/fitness.ts", "group/fitness")("R36", "a leader hands over to a full disk", [
-    "return FLAW.fullDisk;",
-    "void 0;",
-  ]),
+  mutantsIn("group/leadership/fitness.ts", "group/leadership/fitness")(
+    "R36",
+    "a leader hands over to a full disk",
+    ["return FLAW.fullDisk;", "void 0;"],
+  ),
   mutantsIn("peer/formation/successors.ts", "peer/strangers")("R30", "a stranger replaces a member", [
     "!isVouchedFor && !hasCalled",
     "!isVouchedFor && hasCalled",
@@ -155,7 +156,7 @@ export const BETWEEN_MEMBERS: readonly Mutant[] = [
     " || Object.values(fields).some(looksLikeChecksum)",
     "",
   ]),
-  mutantsIn("net/tls/live-certificates.ts", "settings/certificates")(
+  mutantsIn("net/tls/live-certificates.ts", "settings/tls/certificates")(
     "C9",
     "files that were not taken are looked at again only if one changes",
     ["this.#loadedFingerprint = null;", "this.#loadedFingerprint = fingerprint;"],

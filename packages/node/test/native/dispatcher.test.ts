@@ -14,7 +14,7 @@ import { NativeDispatcher } from "../../dist/native/dispatcher.js";
 import { Watches } from "../../dist/service/watch/watches.js";
 import { WriteAdmission } from "../../dist/service/writes/admission.js";
 import { WriteBudget } from "../../dist/service/writes/write-budget.js";
-import { commandLimits } from "../../dist/settings/limits.js";
+import { commandLimits } from "../../dist/settings/limits/limits.js";
 import { readsOptions } from "../support/reads-over.js";
 import { HEAD, RecordingClient, deleteOf, putOf, txnOf } from "../support/request-values.js";
 import { SILENT } from "../support/silent-logger.js";

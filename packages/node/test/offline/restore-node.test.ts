@@ -6,7 +6,7 @@ import { codeOf, failure, skipWithoutChown } from "@raftkv/kit";
 import { Store, encodeAbout } from "@raftkv/store";
 import { expect } from "chai";
 import { newRecord, openRecordOf, saveRecord } from "../../dist/data-dir/identity.js";
-import type { NodeRecord } from "../../dist/data-dir/node-record.js";
+import type { NodeRecord } from "../../dist/data-dir/records/node-record.js";
 import { restoringOf } from "../../dist/data-dir/restored.js";
 import { membersToRestore, requireStopped, restoreNode } from "../../dist/offline/restore-node.js";
 import type { InitialMember, NodeOptions } from "../../dist/settings/node-options.js";

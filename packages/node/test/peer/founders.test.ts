@@ -4,7 +4,7 @@
 import type { PeerIdentity } from "@raftkv/protocol/peer";
 import { expect } from "chai";
 import { clusterIdOf } from "../../dist/data-dir/identity.js";
-import type { NodeRecord } from "../../dist/data-dir/node-record.js";
+import type { NodeRecord } from "../../dist/data-dir/records/node-record.js";
 import { checkPeer, otherCluster } from "../../dist/peer/formation/check-peer.js";
 import type { Formation } from "../../dist/peer/formation/formation.js";
 import type { PeerRefusal } from "../../dist/peer/formation/peer-refusals.js";

@@ -9,7 +9,7 @@ import type { LocalNodes } from "@raftkv/kit/cluster";
 import { exitCodeOf } from "../../dist/base/errors.js";
 import { Watermarks } from "../../dist/peer/watermarks.js";
 import type { CoreStatus } from "../../dist/peer/watermarks.js";
-import { readWatermarks } from "../../dist/data-dir/watermarks-file.js";
+import { readWatermarks } from "../../dist/data-dir/records/watermarks-file.js";
 
 interface Facts {
   readonly term: number;

@@ -6,7 +6,7 @@ import { pino } from "pino";
 import { hashWith } from "../../dist/auth/passwords/scrypt.js";
 import { RootReset, prepareRootReset } from "../../dist/service/root-reset.js";
 import type { WriteCall } from "../../dist/service/forward/call.js";
-import { checkedJson } from "../../dist/data-dir/checked-json.js";
+import { checkedJson } from "../../dist/data-dir/records/checked-json.js";
 import { refusedWith } from "../support/request-values.js";
 import { testDirectory } from "../support/test-directory.js";
 

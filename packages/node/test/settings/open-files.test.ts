@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { openFilesMax, withinFiles } from "../../dist/settings/file-limit.js";
+import { openFilesMax, withinFiles } from "../../dist/settings/limits/file-limit.js";
 
 describe("the limit on open files (W1, C7)", () => {
   const limits = { connections: 4_096, waitingConnections: 1_024, httpRequests: 256, silenceMs: 7 };

@@ -1,5 +1,5 @@
 import type { PeerIdentity } from "@raftkv/protocol/peer";
-import type { MemberRecord, NodeRecord } from "../../dist/data-dir/node-record.js";
+import type { MemberRecord, NodeRecord } from "../../dist/data-dir/records/node-record.js";
 
 export const member = (name: string, more: Partial<MemberRecord> = {}): MemberRecord => ({
   name,

@@ -1,4 +1,4 @@
-import type { FileSystemSpace } from "../../dist/data-dir/disk-space.js";
+import type { FileSystemSpace } from "../../dist/data-dir/disks/disk-space.js";
 
 const BLOCK_BYTES = 4096;
 

@@ -4,7 +4,7 @@ import { nextTurn } from "@raftkv/base/timers";
 import { StoreCorruptError, StoreError } from "../bytes/errors.js";
 import type { RevisionSpan } from "../check/empty-revisions.js";
 import { nodeFileSystem } from "../disk/file-system.js";
-import { isUnreadable } from "../disk/level-failure.js";
+import { isUnreadable } from "../disk/level/level-failure.js";
 import type { FileSystem } from "../disk/file-system.js";
 import type { Position } from "../record/position.js";
 import { shortParts } from "./metadata.js";

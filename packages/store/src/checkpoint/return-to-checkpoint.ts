@@ -1,5 +1,5 @@
 import { nextTurn } from "@raftkv/base/timers";
-import { eachChange } from "../disk/change-packs.js";
+import { eachChange } from "../disk/packs/change-packs.js";
 import type { Checkpoint } from "./checkpoint-file.js";
 import type { Database, DatabaseBatch, DatabaseIterator } from "../disk/database.js";
 import { StoreCorruptError, missingChange, shownKey } from "../bytes/errors.js";

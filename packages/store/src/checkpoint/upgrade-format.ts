@@ -1,13 +1,13 @@
 import { StoreOpenError } from "../bytes/errors.js";
 import { CopiedChanges } from "../check/copied-changes.js";
 import { verifyLevelFiles } from "../leveldb/level-files.js";
-import { eachChange, isPack } from "../disk/change-packs.js";
+import { eachChange, isPack } from "../disk/packs/change-packs.js";
 import type { Database, DatabaseBatch, Records } from "../disk/database.js";
 import { createNextGeneration, databasePath } from "../disk/generations.js";
-import { levelFailure } from "../disk/level-failure.js";
+import { levelFailure } from "../disk/level/level-failure.js";
 import { makeAllDurable } from "../disk/make-durable.js";
 import { latestPath, levelOfLatestPath, openLevel } from "../disk/open-database.js";
-import { isNote } from "../disk/pack-notes.js";
+import { isNote } from "../disk/packs/pack-notes.js";
 import type { StoreOptions, StoreDisk } from "../options.js";
 import {
   ALL_ATTACHED,

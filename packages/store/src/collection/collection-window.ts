@@ -1,10 +1,10 @@
-import { isPack, packKey, readPacked } from "../disk/change-packs.js";
+import { isPack, packKey, readPacked } from "../disk/packs/change-packs.js";
 import { ChangeRef, PACK_REVISIONS } from "../record/change-ref.js";
 import type { CollectionPace } from "./collection-pace.js";
 import type { Database, DatabaseBatch, DatabaseIterator } from "../disk/database.js";
 import { DeadChanges } from "./dead-changes.js";
 import type { Garbage } from "./garbage.js";
-import { NotedPacks, isNote } from "../disk/pack-notes.js";
+import { NotedPacks, isNote } from "../disk/packs/pack-notes.js";
 import { RecordHeader, damaged } from "../record/record.js";
 import { changesIn, isMark, userKeyOf, revisionOfChange } from "../record/record-keys.js";
 

@@ -1,4 +1,4 @@
-import { firstOfPack, packKey } from "../disk/change-packs.js";
+import { firstOfPack, packKey } from "../disk/packs/change-packs.js";
 import { ChangeRef, PACK_REVISIONS } from "../record/change-ref.js";
 import type { CollectionPace } from "./collection-pace.js";
 import type { Database, DatabaseBatch } from "../disk/database.js";

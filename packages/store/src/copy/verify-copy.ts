@@ -4,7 +4,7 @@ import { StoreCorruptError } from "../bytes/errors.js";
 import { readCheckpoint } from "../checkpoint/checkpoint-file.js";
 import type { Checkpoint } from "../checkpoint/checkpoint-file.js";
 import { databasePath } from "../disk/generations.js";
-import { levelFailure, readFailure } from "../disk/level-failure.js";
+import { levelFailure, readFailure } from "../disk/level/level-failure.js";
 import { verifyLevelFiles } from "../leveldb/level-files.js";
 import { openGeneration } from "../open.js";
 import { REAL_DISK, storeOptions } from "../options.js";

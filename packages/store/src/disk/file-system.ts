@@ -4,7 +4,7 @@ import type { FileHandle } from "node:fs/promises";
 import { dirname } from "node:path";
 import { syncDirectory } from "raft-ts/internal/sync-directory";
 import { fileSystemSpace } from "./file-system-space.js";
-import { isUnreadable, readFailure } from "./level-failure.js";
+import { isUnreadable, readFailure } from "./level/level-failure.js";
 import { briefPause } from "../bytes/brief-pause.js";
 import { StoreCorruptError, isError } from "../bytes/errors.js";
 

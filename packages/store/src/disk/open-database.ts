@@ -5,10 +5,10 @@ import { StoreCorruptError, StoreOpenError, isError, messageOf } from "../bytes/
 import { SortedTables } from "../tables/sorted-tables.js";
 import type { DatabaseOptions, LevelDatabase, OpenDatabase } from "./database.js";
 import { nodeFileSystem, readThrough } from "./file-system.js";
-import { GatedLevel } from "./gated-level.js";
-import { isUnreadable, levelFailure, readFailure } from "./level-failure.js";
-import { ReusedBatches, isReusable } from "./reused-batches.js";
-import type { NativeBatch } from "./reused-batches.js";
+import { GatedLevel } from "./level/gated-level.js";
+import { isUnreadable, levelFailure, readFailure } from "./level/level-failure.js";
+import { ReusedBatches, isReusable } from "./level/reused-batches.js";
+import type { NativeBatch } from "./level/reused-batches.js";
 import { SplitDatabase } from "./split-database.js";
 
 const OPEN_FILES_MAX = 1_000;

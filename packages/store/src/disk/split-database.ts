@@ -1,5 +1,5 @@
 import { CheckedLevel } from "../check/checked-level.js";
-import { LastPack, expanded, getChange, repacked, unpacked } from "./change-packs.js";
+import { LastPack, expanded, getChange, repacked, unpacked } from "./packs/change-packs.js";
 import type {
   Database,
   DatabaseBatch,
@@ -15,10 +15,10 @@ import { pinLevelFiles } from "../leveldb/level-pin.js";
 import { LATEST_BEGIN, isChange, isLatestKey } from "../record/record-keys.js";
 import type { EntrySource } from "../tables/entries.js";
 import type { SortedTables } from "../tables/sorted-tables.js";
-import type { GatedLevel } from "./gated-level.js";
-import { LevelUpkeep } from "./level-upkeep.js";
+import type { GatedLevel } from "./level/gated-level.js";
+import { LevelUpkeep } from "./level/level-upkeep.js";
 import type { PinnedFiles } from "./pinned-files.js";
-import { UnmappedReads } from "./unmapped-reads.js";
+import { UnmappedReads } from "./level/unmapped-reads.js";
 
 /**
  * Combines LevelDB, which holds the history of changes, with the `SortedTables`, which hold each key's latest version.

@@ -1,7 +1,7 @@
 import { clearTimeout, setTimeout, type Timer } from "@raftkv/base/timers";
-import { barrierKey } from "./change-packs.js";
+import { barrierKey } from "./packs/change-packs.js";
 import type { ChangeRef } from "../record/change-ref.js";
-import { ChangeRun } from "./change-run.js";
+import { ChangeRun } from "./packs/change-run.js";
 import type { Database, DatabaseBatch } from "./database.js";
 import { asError, invariant } from "../bytes/errors.js";
 import { PendingBatch } from "./pending-batch.js";

@@ -5,7 +5,7 @@ import { StoreCorruptError } from "../bytes/errors.js";
 import { readCheckpoint } from "../checkpoint/checkpoint-file.js";
 import { nodeFileSystem } from "../disk/file-system.js";
 import { databasePath } from "../disk/generations.js";
-import { readFailure } from "../disk/level-failure.js";
+import { readFailure } from "../disk/level/level-failure.js";
 import { FOOTER_BYTES, TRAILER_BYTES, UNCOMPRESSED, parseFooter, readHandle } from "./level-footer.js";
 import type { BlockHandle } from "./level-footer.js";
 import { LevelManifest, levelChecksum, levelTableName, manifestName } from "./level-manifest.js";

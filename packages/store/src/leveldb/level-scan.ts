@@ -3,7 +3,7 @@
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
 import { StoreCorruptError } from "../bytes/errors.js";
-import { isUnreadable } from "../disk/level-failure.js";
+import { isUnreadable } from "../disk/level/level-failure.js";
 import { LevelManifest, levelTableName } from "./level-manifest.js";
 import { EMPTY_RANGE } from "../record/record-keys.js";
 import { copyBytes } from "../tables/entries.js";

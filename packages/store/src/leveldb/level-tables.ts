@@ -8,7 +8,7 @@ import { LevelManifest, manifestName } from "./level-manifest.js";
 import type { LevelTable } from "./level-manifest.js";
 import { compareKeys } from "../tables/key-order.js";
 import { nodeFileSystem } from "../disk/file-system.js";
-import { readFailure } from "../disk/level-failure.js";
+import { readFailure } from "../disk/level/level-failure.js";
 
 /** Parsing this much of the manifest takes a few milliseconds (C5). */
 const STEP_BYTES = 256 * 1024;

@@ -1,7 +1,7 @@
 import { stepBack } from "../record/ancestry.js";
 import type { Database } from "../disk/database.js";
 import { StoreCorruptError, missingChange } from "../bytes/errors.js";
-import { isUnreadable, levelFailure } from "../disk/level-failure.js";
+import { isUnreadable, levelFailure } from "../disk/level/level-failure.js";
 import type { LatestVersions } from "../memory/latest-versions.js";
 import { decodeRecord } from "../record/record.js";
 import { changeKey } from "../record/record-keys.js";

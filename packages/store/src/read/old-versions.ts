@@ -1,6 +1,6 @@
 // Samples the history in LevelDB by size, for the reports on disk usage.
 
-import { firstOfPack } from "../disk/change-packs.js";
+import { firstOfPack } from "../disk/packs/change-packs.js";
 import type { Database } from "../disk/database.js";
 import type { LatestVersions } from "../memory/latest-versions.js";
 import { changesIn, revisionOfChange, userKeyOf } from "../record/record-keys.js";

@@ -3,8 +3,8 @@
 import { readFile, readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { levelTableBlocks } from "@raftkv/store";
-import { isPack } from "../../dist/disk/change-packs.js";
-import { isNote } from "../../dist/disk/pack-notes.js";
+import { isPack } from "../../dist/disk/packs/change-packs.js";
+import { isNote } from "../../dist/disk/packs/pack-notes.js";
 import { isChange, isMark } from "../../dist/record/record-keys.js";
 import { KEYS, randomLog } from "../support/log.js";
 import type { Operation } from "../support/model.js";

@@ -14,7 +14,7 @@ import { nodeFileSystem } from "../../dist/disk/file-system.js";
 import { openLevel } from "../../dist/disk/open-database.js";
 import { REAL_DISK, storeOptions } from "../../dist/options.js";
 import type { StoreDisk } from "../../dist/options.js";
-import { isNote } from "../../dist/disk/pack-notes.js";
+import { isNote } from "../../dist/disk/packs/pack-notes.js";
 import { ALL_CHANGES, isChange, isMark, revisionOfChange } from "../../dist/record/record-keys.js";
 import { expectContents } from "../support/expect-contents.js";
 import { collectAndClose, expectRecords, whenCollected } from "../support/expect-records.js";

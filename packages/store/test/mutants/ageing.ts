@@ -1,28 +1,31 @@
 import { mutantsIn } from "@raftkv/kit";
 import type { Mutant } from "@raftkv/kit";
 
-const inGate = mutantsIn("disk/gated-level.ts", "disk/gated-level");
+const inGate = mutantsIn("disk/level/gated-level.ts", "disk/level/gated-level");
 const inFinder = mutantsIn("tables/gaps/gap-finder.ts", "tables/gaps");
 
 export const MUTANTS_OF_AGEING: readonly Mutant[] = [
-  mutantsIn("disk/emptied-iterator.ts", "disk/gated-level")("S15", "a closed iterator keeps its records", [
-    "await iterator.nextv(1);",
-    "",
-  ]),
+  mutantsIn("disk/level/emptied-iterator.ts", "disk/level/gated-level")(
+    "S15",
+    "a closed iterator keeps its records",
+    ["await iterator.nextv(1);", ""],
+  ),
   inGate("S19", "a flush is believed", ["of logs)", "of logs.slice(9))"]),
   inGate("S19", "a flush is repeated beside writes", [
     "this.#withoutWrites(() => this.#flushAlone())",
     "this.#flushAlone()",
   ]),
   inGate("S20", "LevelDB is closed under an iterator", ["if (this.#readers > 0) return;", ""]),
-  mutantsIn("disk/gated-level.ts", "disk/level-upkeep")("S20", "LevelDB is closed without a flush", [
-    "await this.#flushAlone();\n      const deferred",
-    "const deferred",
-  ]),
-  mutantsIn("disk/level-upkeep.ts", "disk/level-upkeep")("S20", "small tables are not overlapped", [
-    "[start, end]);",
-    "[start]);",
-  ]),
+  mutantsIn("disk/level/gated-level.ts", "disk/level/level-upkeep")(
+    "S20",
+    "LevelDB is closed without a flush",
+    ["await this.#flushAlone();\n      const deferred", "const deferred"],
+  ),
+  mutantsIn("disk/level/level-upkeep.ts", "disk/level/level-upkeep")(
+    "S20",
+    "small tables are not overlapped",
+    ["[start, end]);", "[start]);"],
+  ),
   mutantsIn("collection/garbage.ts", "collection/mixed-sizes")("S20", "old history is never weighed", [
     'if (block.probes === "none") block.probes = "needed";',
     "",

@@ -4,7 +4,7 @@ import type { Mutant } from "@raftkv/kit";
 /** Mutants of the rules that detect damage. */
 export const MUTANTS_OF_CHECKS: readonly Mutant[] = [
   ...noticedBy(
-    "disk/unmapped-reads",
+    "disk/level/unmapped-reads",
     mutant("S3", "a change that a rollback has undone is read from an old table", "disk/split-database.ts", [
       "new LastPack();\n    await this.#unmapped.forget();",
       "new LastPack();",

@@ -55,13 +55,13 @@ export const MUTANTS: readonly Mutant[] = [
     "0);",
   ]),
   ...noticedBy(
-    "disk/change-packs",
-    mutant("S7", "a change of the empty key is packed", "disk/change-run.ts", [
+    "disk/packs/change-packs",
+    mutant("S7", "a change of the empty key is packed", "disk/packs/change-run.ts", [
       "sub === 0 && ref.keyFrom < ref.headerFrom",
       "sub === 0",
     ]),
   ),
-  mutant("S8", "what was removed of a pack is read", "disk/change-packs.ts", [
+  mutant("S8", "what was removed of a pack is read", "disk/packs/change-packs.ts", [
     "if (!removals.some(([removed]) => removed.equals(key))) ",
     "",
   ]),
@@ -275,7 +275,7 @@ export const MUTANTS: readonly Mutant[] = [
     ["      if (superseded !== 0 && !this.#dead.isPacked(superseded)) return false;\n", ""],
   ),
   mutant("S8", "notes stay for good", "collection/dead-changes.ts", ["        removals.del(note);\n", ""]),
-  mutant("S3", "notes are taken for changes", "disk/change-packs.ts", [
+  mutant("S3", "notes are taken for changes", "disk/packs/change-packs.ts", [
     "if (!isNote(entry[0], entry[1])) this.#loadedEntries.push(entry);",
     "this.#loadedEntries.push(entry);",
   ]),

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { expect } from "chai";
-import { GatedLevel } from "../../dist/disk/gated-level.js";
+import { GatedLevel } from "../../dist/disk/level/gated-level.js";
 import { PACK_REVISIONS } from "../../dist/record/change-ref.js";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
 import { applyTo, openWithGroup, whenWritten } from "../support/log.js";

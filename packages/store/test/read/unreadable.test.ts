@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { isUnreadable, readFailure } from "../../dist/disk/level-failure.js";
+import { isUnreadable, readFailure } from "../../dist/disk/level/level-failure.js";
 import { findChange } from "../../dist/read/history.js";
 
 describe("an EIO in the history (S23)", () => {

@@ -95,9 +95,9 @@ export const CONTROLS = {
 
 /** Makes the store merge its small tables and reopen LevelDB at almost every checkpoint (S20). */
 export const EAGER_UPKEEP: readonly Patch[] = [
-  { url: store("disk/small-tables.js"), original: "TABLES_MIN = 16;", replacement: "TABLES_MIN = 2;" },
+  { url: store("disk/level/small-tables.js"), original: "TABLES_MIN = 16;", replacement: "TABLES_MIN = 2;" },
   {
-    url: store("disk/level-upkeep.js"),
+    url: store("disk/level/level-upkeep.js"),
     original: "LOGS_BYTES_MAX = MIB / 2;",
     replacement: "LOGS_BYTES_MAX = -MIB;",
   },

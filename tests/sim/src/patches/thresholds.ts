@@ -72,7 +72,7 @@ const THRESHOLDS: readonly (readonly [file: string, name: string, ...small: numb
   ["node/src/group/replica/checked-part.ts", "PART_LIMITS.keysMax", 5, 30],
   ["node/src/group/replica/checked-part.ts", "VALUES_PER_ROUND", 10],
   ["node/src/group/replica/hash-checks.ts", "ASK_AGAIN_MS", 200],
-  ["node/src/data-dir/hung-disks.ts", "STALLED_TICKS", 10, 30],
+  ["node/src/data-dir/disks/hung-disks.ts", "STALLED_TICKS", 10, 30],
   ["node/src/peer/watermarks.ts", "SAVE_MS", 1_000],
   ["node/src/service/watch/catching-up.ts", "CHUNK.maxChanges", 2, 8],
   ["node/src/service/watch/catching-up.ts", "EVENTS_PER_TURN", 1, 4],

@@ -5,7 +5,7 @@ import { EXIT, usageError } from "@raftkv/base/command";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
 import { dataInput, findLogin, withoutPassword } from "../../connect/login.js";
 import { markSetupFounded } from "../../setup/keep-current.js";
-import { isStandardInput } from "../../input/standard-input.js";
+import { isStandardInput } from "../../input/files/standard-input.js";
 import { nonEmptyText } from "../../input/byte-text.js";
 import { newPassword } from "../../input/password.js";
 import { sayDone, sayJson, sayTable } from "../../output/output.js";

@@ -9,7 +9,7 @@ import { EXIT, usageError } from "@raftkv/base/command";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
 import type { NodeRow } from "../../connect/node-table.js";
 import { postToLeader } from "../../connect/post-to-leader.js";
-import { findKeyFile } from "../../input/backup-key.js";
+import { findKeyFile } from "../../input/files/backup-key.js";
 import { say, sayJson } from "../../output/output.js";
 
 /** The kinds of findings that come from a member's settings. */

@@ -3,7 +3,7 @@
 import { formatSize } from "@raftkv/base";
 import type { Context, ExitCode } from "@raftkv/base/command";
 import { CliError, EXIT, counted } from "@raftkv/base/command";
-import { withCatalog } from "../../input/backup-source.js";
+import { withCatalog } from "../../input/files/backup-source.js";
 import { shownTimestamp } from "../../input/timestamp.js";
 import { sayJson, sayTable } from "../../output/output.js";
 

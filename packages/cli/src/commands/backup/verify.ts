@@ -3,8 +3,8 @@
 import { visible } from "@raftkv/node/visible-text";
 import type { Context, ExitCode } from "@raftkv/base/command";
 import { EXIT, counted } from "@raftkv/base/command";
-import { withBackup, withCatalog } from "../../input/backup-source.js";
-import type { BackupArguments } from "../../input/backup-source.js";
+import { withBackup, withCatalog } from "../../input/files/backup-source.js";
+import type { BackupArguments } from "../../input/files/backup-source.js";
 import { parseLongDuration } from "../../input/duration.js";
 import { shownTimestamp } from "../../input/timestamp.js";
 import { say, sayJson } from "../../output/output.js";

@@ -12,7 +12,7 @@ import { formatOfName } from "../../formats/formats.js";
 import { readEntries } from "../../formats/read-entries.js";
 import { roundTripDoubts } from "../../formats/round-trip.js";
 import { shownBytes } from "../../input/byte-text.js";
-import { openInput } from "../../input/named-input.js";
+import { openInput } from "../../input/files/named-input.js";
 import { wholeNumber } from "../../input/numbers.js";
 import { clusterOptions, flagOption, requiredOperand, textOption } from "../../input/shared-options.js";
 import { bytesFields, say, sayJson } from "../../output/output.js";

@@ -1,7 +1,7 @@
 import type { Argv } from "yargs";
 import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
 import { EXIT, usageError } from "@raftkv/base/command";
-import { bytesOf } from "../../input/arguments.js";
+import { bytesOf } from "../../input/parsing/arguments.js";
 import { argumentBytes, encodedBytes, inputBytes } from "../../input/byte-text.js";
 import type { Encoding } from "../../input/byte-text.js";
 import { dataInput } from "../../connect/login.js";
@@ -11,7 +11,7 @@ import { findEndpoints } from "../../connect/endpoints.js";
 import { keyValueJson } from "../../input/key-value-text.js";
 import { leaseId } from "../../input/numbers.js";
 import { say, sayBytes, sayJson } from "../../output/output.js";
-import { readValue } from "../../input/standard-input.js";
+import { readValue } from "../../input/files/standard-input.js";
 import { clusterOptions, flagOption, requiredOperand, textOption } from "../../input/shared-options.js";
 import { KEY, encodingOptions, ttlOf } from "./options.js";
 

@@ -9,7 +9,7 @@ import { suggested } from "../../connect/suggestion.js";
 import { nonEmptyText } from "../../input/byte-text.js";
 import { parseLongDuration } from "../../input/duration.js";
 import { wholeNumber } from "../../input/numbers.js";
-import { readText } from "../../input/standard-input.js";
+import { readText } from "../../input/files/standard-input.js";
 import { sayDone } from "../../output/output.js";
 import {
   STATES,

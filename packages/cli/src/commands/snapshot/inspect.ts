@@ -1,7 +1,7 @@
 import type { SnapshotFileError, SnapshotInspection } from "@raftkv/node";
 import type { Context, ExitCode } from "@raftkv/base/command";
 import { CliError, EXIT } from "@raftkv/base/command";
-import { withSnapshotFile } from "../../input/snapshot-file.js";
+import { withSnapshotFile } from "../../input/files/snapshot-file.js";
 import { say, sayJson } from "../../output/output.js";
 import { bytesProgress } from "../../output/progress-lines.js";
 

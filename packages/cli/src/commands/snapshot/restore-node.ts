@@ -6,8 +6,8 @@ import { changedSettings, openConfigFile, readBackupKeys } from "@raftkv/node/in
 import type { Context } from "@raftkv/base/command";
 import { usageError } from "@raftkv/base/command";
 import { addressOf } from "../../setup/machines.js";
-import { KEY_VARIABLE, findKeyFile, keyFileInSettings } from "../../input/backup-key.js";
-import type { BackupArguments } from "../../input/backup-source.js";
+import { KEY_VARIABLE, findKeyFile, keyFileInSettings } from "../../input/files/backup-key.js";
+import type { BackupArguments } from "../../input/files/backup-source.js";
 import { fileArgument } from "../../input/directory-argument.js";
 import { withNodeErrors } from "../../base/node-errors.js";
 

@@ -1,6 +1,6 @@
 import type { Argv } from "yargs";
 import { readPointOptions } from "../../connect/read-point.js";
-import { backupOptions } from "../../input/backup-source.js";
+import { backupOptions } from "../../input/files/backup-source.js";
 import { flagOption, jsonOption, textOption } from "../../input/shared-options.js";
 
 /** Adds the options that `snapshot restore` and `backup restore` share. */

@@ -11,7 +11,7 @@ import { dataInput } from "../../connect/login.js";
 import { withClient } from "../../connect/cluster-request.js";
 import type { Encoding } from "../../input/byte-text.js";
 import { nonEmptyText } from "../../input/byte-text.js";
-import { kindOf } from "../../input/file-kinds.js";
+import { kindOf } from "../../input/files/file-kinds.js";
 import { parseDuration } from "../../input/duration.js";
 import { wholeNumber } from "../../input/numbers.js";
 import { say, sayJson } from "../../output/output.js";

@@ -4,7 +4,7 @@ import { ReadStream } from "node:fs";
 import { finished } from "node:stream";
 import type { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
-import { recordLines } from "../../input/lines.js";
+import { recordLines } from "../../input/files/lines.js";
 
 /** A program that prints one line and exits, such as `echo`, closes its pipe within this time. */
 const ENDS_WITHIN_MS = 100;

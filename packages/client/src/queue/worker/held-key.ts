@@ -7,7 +7,7 @@ import { jobWrites } from "../adding.js";
 import { found } from "../context.js";
 import { PermanentError } from "../failures.js";
 import { Folder, itemId, numberIn } from "../items.js";
-import { parsed } from "../job-info.js";
+import { parsed } from "../observation/job-info.js";
 import { NO_DATA } from "../layout.js";
 import { HeldJob } from "./held-job.js";
 import type { Ending } from "./held-job.js";

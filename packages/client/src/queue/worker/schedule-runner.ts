@@ -4,11 +4,11 @@ import { compare, put } from "../../model/operations.js";
 import { toOperation, txn } from "../../model/txn.js";
 import type { GetOptions } from "../../options/options.js";
 import { jobWrites } from "../adding.js";
-import { Calendar, textOf } from "../calendar.js";
+import { Calendar, textOf } from "../schedules/calendar.js";
 import { pages, prefixed } from "../context.js";
 import { errorText } from "../failures.js";
 import { decodeJob } from "../layout.js";
-import { decodeSchedule, encodeSchedule, missedOf } from "../schedules.js";
+import { decodeSchedule, encodeSchedule, missedOf } from "../schedules/schedules.js";
 import type { RunContext } from "./config.js";
 import { willPass } from "../../base/passing.js";
 

@@ -4,7 +4,7 @@ import { DEFAULT_LIMITS, RaftKvError } from "@raftkv/protocol";
 import { standIn, until } from "@raftkv/kit";
 import { expect } from "chai";
 import { Layout, encodeJob, entryName } from "../../../dist/queue/layout.js";
-import { encodeSchedule } from "../../../dist/queue/schedules.js";
+import { encodeSchedule } from "../../../dist/queue/schedules/schedules.js";
 import { ScheduleRunner } from "../../../dist/queue/worker/schedule-runner.js";
 import { KeyValue } from "../../../dist/model/key-value.js";
 

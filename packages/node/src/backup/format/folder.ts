@@ -1,5 +1,5 @@
-import { keyIdOf } from "../../settings/backup-keys.js";
-import type { BackupKeys } from "../../settings/backup-keys.js";
+import { keyIdOf } from "../../settings/backup/backup-keys.js";
+import type { BackupKeys } from "../../settings/backup/backup-keys.js";
 import { BackupError } from "../errors.js";
 import { namesIn } from "../location/location.js";
 import type { Location } from "../location/location.js";

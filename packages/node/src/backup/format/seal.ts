@@ -1,7 +1,7 @@
 // Encrypts and authenticates one object. docs/internals/backup-format.md has the layout.
 import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from "node:crypto";
 import { crc32 } from "node:zlib";
-import type { BackupKeys } from "../../settings/backup-keys.js";
+import type { BackupKeys } from "../../settings/backup/backup-keys.js";
 import { BackupError } from "../errors.js";
 
 const FORMAT = 1;

@@ -1,11 +1,11 @@
 import { join } from "node:path";
 import { delay, performance } from "@raftkv/base/timers";
-import { readClusterFile } from "../../data-dir/cluster-file.js";
+import { readClusterFile } from "../../data-dir/records/cluster-file.js";
 import { isWitness } from "../../data-dir/identity.js";
-import type { NodeRecord, RestoredFrom } from "../../data-dir/node-record.js";
+import type { NodeRecord, RestoredFrom } from "../../data-dir/records/node-record.js";
 import { stagedOf } from "../../data-dir/restored.js";
 import type { Logger } from "../../log-lines/logger.js";
-import { restoreCommand } from "../../settings/backup-location.js";
+import { restoreCommand } from "../../settings/backup/backup-location.js";
 import { formatHostPort } from "../../settings/host-port.js";
 import type { NodeOptions } from "../../settings/node-options.js";
 import type { Destination } from "../destination.js";

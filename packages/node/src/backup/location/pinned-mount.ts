@@ -1,5 +1,5 @@
 import { readFile, realpath } from "node:fs/promises";
-import { placeOf } from "../../data-dir/mounts.js";
+import { placeOf } from "../../data-dir/disks/mounts.js";
 import { BackupError } from "../errors.js";
 
 /**

@@ -5,7 +5,7 @@ import { SnapshotFileParser, Store, installSnapshot, receiveSnapshot, settleSnap
 import type { LogBegin } from "@raftkv/store";
 import type { Frame } from "raft-ts";
 import { createDirectory } from "../../data-dir/identity.js";
-import { storeBufferSizes } from "../../settings/memory-limit.js";
+import { storeBufferSizes } from "../../settings/limits/memory-limit.js";
 import { BackupError } from "../errors.js";
 import type { Folder } from "../format/folder.js";
 import type { Stored } from "../format/names.js";

@@ -9,7 +9,7 @@ import { Backlog } from "./backlog.js";
 import type { BackupHost } from "./host.js";
 import { SerialTask } from "./serial-task.js";
 import type { BackupFailure } from "./serial-task.js";
-import { hasOwnBandwidth } from "../../settings/operator-limits.js";
+import { hasOwnBandwidth } from "../../settings/limits/operator-limits.js";
 import { fillsObject, outrunsUpload } from "./log-objects.js";
 import { oldestNeeded, prune } from "./prune.js";
 import { RepairBackoff } from "./repair-backoff.js";

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { StoreCorruptError } from "@raftkv/store";
-import { isDiskFull, replaceFileDurably } from "../../data-dir/durable-file.js";
+import { isDiskFull, replaceFileDurably } from "../../data-dir/records/durable-file.js";
 
 function pathIn(directory: string): string {
   return join(directory, "damaged.json");

@@ -1,5 +1,5 @@
 import { openRecordOf } from "../../data-dir/identity.js";
-import type { MemberRecord } from "../../data-dir/node-record.js";
+import type { MemberRecord } from "../../data-dir/records/node-record.js";
 import { formatHostPort } from "../../settings/host-port.js";
 import type { StartOptions } from "../../settings/given-options.js";
 

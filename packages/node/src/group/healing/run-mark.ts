@@ -2,7 +2,7 @@ import { existsSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { StoreCorruptError, verifyStoreFiles } from "@raftkv/store";
 import { clearTimeout, performance, setTimeout, type Timer } from "@raftkv/base/timers";
-import { isDiskFull } from "../../data-dir/durable-file.js";
+import { isDiskFull } from "../../data-dir/records/durable-file.js";
 import type { Logger } from "../../log-lines/logger.js";
 import { OpeningLines } from "../../log-lines/opening-lines.js";
 

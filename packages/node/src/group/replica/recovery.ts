@@ -10,7 +10,7 @@ import type {
 } from "raft-ts";
 import { DataDirectoryError } from "../../base/errors.js";
 import { standbysOf } from "../../data-dir/identity.js";
-import type { MemberRecord, NodeRecord } from "../../data-dir/node-record.js";
+import type { MemberRecord, NodeRecord } from "../../data-dir/records/node-record.js";
 import { configurationOf } from "../writes/entry-bodies.js";
 import { leaseBaseEntry } from "./lease-base.js";
 

@@ -3,7 +3,7 @@
 import { createHash } from "node:crypto";
 import { withExpiryHeld } from "@raftkv/fsm";
 import type { Checkpoint } from "@raftkv/store";
-import type { RestoredFrom } from "../../data-dir/node-record.js";
+import type { RestoredFrom } from "../../data-dir/records/node-record.js";
 import { ConfigurationError } from "../../settings/settings.js";
 import { FIRST_GROUP } from "../open-group.js";
 

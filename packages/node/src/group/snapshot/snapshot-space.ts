@@ -1,5 +1,5 @@
 import type { SpaceReport } from "../../base/space-level.js";
-import type { DiskSpace } from "../../data-dir/disk-space.js";
+import type { DiskSpace } from "../../data-dir/disks/disk-space.js";
 import type { Group } from "../group.js";
 import { isStoreGone } from "../upkeep/store-gone.js";
 

@@ -1,5 +1,5 @@
 import type { GroupId, LogWriter, StorageWrite } from "raft-ts";
-import { STALLED_TICKS } from "../../data-dir/hung-disks.js";
+import { STALLED_TICKS } from "../../data-dir/disks/hung-disks.js";
 import type { ArrivingWrites } from "./arriving-writes.js";
 import type { EntryBodies } from "./entry-bodies.js";
 

@@ -5,9 +5,14 @@ import type { SecureContext } from "node:tls";
 import { formatHostPort, isLoopback } from "../../settings/host-port.js";
 import type { HostPort } from "../../settings/host-port.js";
 import type { Logger } from "../../log-lines/logger.js";
-import type { CertificateEnd } from "../../settings/certificate-end.js";
-import { readCertificates, warningsAbout, withCa, withPartialChains } from "../../settings/certificates.js";
-import type { CertificateFiles, Certificates } from "../../settings/certificates.js";
+import type { CertificateEnd } from "../../settings/tls/certificate-end.js";
+import {
+  readCertificates,
+  warningsAbout,
+  withCa,
+  withPartialChains,
+} from "../../settings/tls/certificates.js";
+import type { CertificateFiles, Certificates } from "../../settings/tls/certificates.js";
 import type { NodeOptions } from "../../settings/node-options.js";
 import { WRONG_HOST, refusalOf } from "./trial-handshake.js";
 

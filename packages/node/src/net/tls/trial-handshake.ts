@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { duplexPair } from "node:stream";
 import { connect, createServer } from "node:tls";
 import type { SecureContextOptions, TLSSocket } from "node:tls";
-import { withPartialChains } from "../../settings/certificates.js";
+import { withPartialChains } from "../../settings/tls/certificates.js";
 import { certificateFault } from "./who-connects.js";
 
 /** The code of a certificate whose chain is trusted, but which is for another host. */

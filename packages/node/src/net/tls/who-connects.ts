@@ -2,8 +2,8 @@
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import { explained, tlsFaultOf } from "@raftkv/protocol";
-import { isForServers } from "../../settings/certificates.js";
-import type { CertificateFiles } from "../../settings/certificates.js";
+import { isForServers } from "../../settings/tls/certificates.js";
+import type { CertificateFiles } from "../../settings/tls/certificates.js";
 
 const TLS_HANDSHAKE = 0x16;
 

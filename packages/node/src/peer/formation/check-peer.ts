@@ -1,7 +1,7 @@
 // The checks of a peer's identity in a handshake, and the messages with which a peer is rejected.
 import type { PeerIdentity, PeerMember } from "@raftkv/protocol/peer";
 import { WORDING } from "@raftkv/protocol";
-import type { NodeRecord } from "../../data-dir/node-record.js";
+import type { NodeRecord } from "../../data-dir/records/node-record.js";
 import type { Callers } from "./callers.js";
 import type { PeerRefusal } from "./peer-refusals.js";
 import type { Roster } from "./roster.js";

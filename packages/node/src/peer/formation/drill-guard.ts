@@ -1,6 +1,6 @@
 import type { PeerIdentity } from "@raftkv/protocol/peer";
 import { performance } from "@raftkv/base/timers";
-import type { NodeRecord } from "../../data-dir/node-record.js";
+import type { NodeRecord } from "../../data-dir/records/node-record.js";
 import type { PeerRefusal } from "./peer-refusals.js";
 
 /** The members of a living cluster call an empty node several times within this time. */

@@ -1,6 +1,6 @@
 import type { PeerIdentity } from "@raftkv/protocol/peer";
 import { performance } from "@raftkv/base/timers";
-import type { NodeRecord } from "../../data-dir/node-record.js";
+import type { NodeRecord } from "../../data-dir/records/node-record.js";
 
 /** How long a peer's statement that it has no cluster counts. A rejected peer repeats its handshake within 1.5 s. */
 const HEARD_MS = 5_000;

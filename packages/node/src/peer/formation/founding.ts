@@ -1,6 +1,6 @@
 import type { PeerIdentity } from "@raftkv/protocol/peer";
 import { clusterIdOf } from "../../data-dir/identity.js";
-import type { NodeRecord } from "../../data-dir/node-record.js";
+import type { NodeRecord } from "../../data-dir/records/node-record.js";
 import type { PeerRefusal } from "./peer-refusals.js";
 import { lists } from "./member-lists.js";
 

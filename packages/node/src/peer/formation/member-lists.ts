@@ -2,7 +2,7 @@
 // handshake (`PeerIdentity`). A list's `membersIndex` is the log index at which it was set, so a higher one is newer.
 import type { MemberAddress } from "@raftkv/protocol";
 import type { PeerIdentity } from "@raftkv/protocol/peer";
-import type { MemberRecord, NodeRecord } from "../../data-dir/node-record.js";
+import type { MemberRecord, NodeRecord } from "../../data-dir/records/node-record.js";
 import { quietMsOf } from "../../settings/quiet.js";
 import { formatHostPort } from "../../settings/host-port.js";
 import type { NodeOptions } from "../../settings/node-options.js";

@@ -3,7 +3,7 @@
 import type { PeerIdentity } from "@raftkv/protocol/peer";
 import { serverId as asServerId } from "raft-ts";
 import type { MemberEntry } from "raft-ts";
-import type { MemberRecord, NodeRecord } from "../../data-dir/node-record.js";
+import type { MemberRecord, NodeRecord } from "../../data-dir/records/node-record.js";
 
 /** Replaces each listed client address with the one that the member itself advertised, if that is known. */
 export function withKnownClients(

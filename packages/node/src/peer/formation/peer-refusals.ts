@@ -1,6 +1,6 @@
 import type { PeerIdentity, PeerRefusalCode } from "@raftkv/protocol/peer";
 import { performance } from "@raftkv/base/timers";
-import type { NodeRecord } from "../../data-dir/node-record.js";
+import type { NodeRecord } from "../../data-dir/records/node-record.js";
 import type { Reason as PeersReason } from "../reason.js";
 import type { Wait } from "./wait.js";
 

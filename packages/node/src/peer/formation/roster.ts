@@ -3,7 +3,7 @@ import type { PeerIdentity } from "@raftkv/protocol/peer";
 import { serverId } from "raft-ts";
 import type { Configuration, MemberEntry, Term } from "raft-ts";
 import { saveRecord } from "../../data-dir/identity.js";
-import type { MemberRecord, NodeRecord } from "../../data-dir/node-record.js";
+import type { MemberRecord, NodeRecord } from "../../data-dir/records/node-record.js";
 import type { NodeOptions } from "../../settings/node-options.js";
 import { FoundingHold } from "./founding-hold.js";
 import { isSame, withUncommitted } from "./member-lists.js";

@@ -1,6 +1,6 @@
 import type { PeerIdentity } from "@raftkv/protocol/peer";
 import { performance } from "@raftkv/base/timers";
-import type { MemberRecord } from "../../data-dir/node-record.js";
+import type { MemberRecord } from "../../data-dir/records/node-record.js";
 import type { PeerRefusal } from "./peer-refusals.js";
 import { refuseUnrelated } from "./unrelated-nodes.js";
 

@@ -1,8 +1,8 @@
 import type { RaftStatus, ServerId } from "raft-ts";
 import { SPACE } from "../../base/space-level.js";
 import type { SpaceLevel, SpaceReport } from "../../base/space-level.js";
-import { COPIES } from "../../data-dir/disk-space.js";
-import type { DiskSpace } from "../../data-dir/disk-space.js";
+import { COPIES } from "../../data-dir/disks/disk-space.js";
+import type { DiskSpace } from "../../data-dir/disks/disk-space.js";
 import type { Group } from "../../group/group.js";
 import type { PeerTransport } from "../../peer/transport.js";
 import type { WriteSpace } from "./admission.js";

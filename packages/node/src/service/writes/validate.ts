@@ -1,7 +1,7 @@
 import { CommandTooLargeError, InvalidCommandError, validateCommand } from "@raftkv/fsm";
 import type { Command, CommandLimits } from "@raftkv/fsm";
 import type { RequestRefusal } from "../../base/refusals.js";
-import { commandLimits } from "../../settings/limits.js";
+import { commandLimits } from "../../settings/limits/limits.js";
 import type { NodeOptions } from "../../settings/node-options.js";
 
 /**

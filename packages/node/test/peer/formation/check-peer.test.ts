@@ -3,7 +3,7 @@
 import { standIn } from "@raftkv/kit";
 import type { SomeOf } from "@raftkv/kit";
 import { expect } from "chai";
-import type { NodeRecord } from "../../../dist/data-dir/node-record.js";
+import type { NodeRecord } from "../../../dist/data-dir/records/node-record.js";
 import { checkPeer, otherCluster } from "../../../dist/peer/formation/check-peer.js";
 import type { Formation } from "../../../dist/peer/formation/formation.js";
 import { member, peer, record, three } from "../../support/founders.js";

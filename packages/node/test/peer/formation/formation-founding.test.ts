@@ -7,7 +7,7 @@ import { closeWithTest, stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
 import { serverId } from "raft-ts";
 import { clusterIdOf } from "../../../dist/data-dir/identity.js";
-import type { NodeRecord } from "../../../dist/data-dir/node-record.js";
+import type { NodeRecord } from "../../../dist/data-dir/records/node-record.js";
 import { Formation } from "../../../dist/peer/formation/formation.js";
 import { member, peer, record, three } from "../../support/founders.js";
 import { scratchDirectory } from "../../support/scratch-directory.js";

@@ -1,4 +1,4 @@
-import type { MemberRecord } from "../../../dist/data-dir/node-record.js";
+import type { MemberRecord } from "../../../dist/data-dir/records/node-record.js";
 
 /** The member "a" has the server id "A", the peer address "a:1" and the client address "a:2". */
 export function member(name: string, more: Partial<MemberRecord> = {}): MemberRecord {

@@ -127,7 +127,7 @@ export const DISK_MARKS: readonly Mark[] = [
   },
   {
     name: "a full disk has room again",
-    file: "node/src/data-dir/disk-space.ts",
+    file: "node/src/data-dir/disks/disk-space.ts",
     before: "logger.info(facts, `writes are accepted",
   },
   {
@@ -137,7 +137,7 @@ export const DISK_MARKS: readonly Mark[] = [
   },
   {
     name: "a leader with a full or stalled disk hands over",
-    file: "node/src/group/hand-over.ts",
+    file: "node/src/group/leadership/hand-over.ts",
     before: "this.#group.handOver(to);",
   },
 ];

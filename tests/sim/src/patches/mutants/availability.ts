@@ -11,7 +11,7 @@ export const AVAILABILITY_MUTANTS: readonly Mutant[] = [
   {
     rule: "F9",
     says: "expiring leases starve the leader's other duties",
-    file: "node/src/group/leader-duties.ts",
+    file: "node/src/group/leadership/leader-duties.ts",
     original: "this.#rotation[this.#nextDuty]",
     replacement: "this.#rotation[asked]",
     tests: STEADY_LOAD,
@@ -163,7 +163,7 @@ export const AVAILABILITY_MUTANTS: readonly Mutant[] = [
   {
     rule: "R42",
     says: "a member with a backlog is chosen to lead",
-    file: "node/src/group/fitness.ts",
+    file: "node/src/group/leadership/fitness.ts",
     original: "      !group.hasBacklog &&\n",
     replacement: "",
     tests: FETCHING_FIRST,

@@ -39,7 +39,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     "scheduledAtMs, missed }",
     "scheduledAtMs }",
   ]),
-  mutant("C19", "a change of a schedule sets its time back", "client/src/queue/schedules.ts", [
+  mutant("C19", "a change of a schedule sets its time back", "client/src/queue/schedules/schedules.ts", [
     ".if(compare(key).modRevision.equals(kv?.modRevision ?? 0))",
     "",
   ]),

@@ -14,7 +14,7 @@ export const SPACE_MUTANTS: readonly Mutant[] = [
   {
     rule: "W12",
     says: "expiry uses up the last reserve",
-    file: "node/src/group/leader-duties.ts",
+    file: "node/src/group/leadership/leader-duties.ts",
     original: " || this.#options.space() < SPACE.deletes",
     replacement: "",
     tests: NO_SPACE,
@@ -30,7 +30,7 @@ export const SPACE_MUTANTS: readonly Mutant[] = [
   {
     rule: "W12",
     says: "leases run out while no renewal fits",
-    file: "node/src/group/leader-duties.ts",
+    file: "node/src/group/leadership/leader-duties.ts",
     original: "this.#options.space() === SPACE.none",
     replacement: "false",
     tests: NO_SPACE,

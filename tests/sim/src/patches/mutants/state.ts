@@ -97,7 +97,7 @@ export const STATE_MUTANTS: readonly Mutant[] = [
     "next(nowMs + skippedMs, logTimeMs + skippedMs)",
     "next(nowMs, logTimeMs)",
   ]),
-  ...mutantsOf("node/src/group/leader-duties.ts", [
+  ...mutantsOf("node/src/group/leadership/leader-duties.ts", [
     "F11",
     "the leader compacts history that is younger than the limit",
     "nowMs + skippedMs - historyKeepMs",

@@ -1,0 +1,202 @@
+// Lists queues, and computes a queue's counts and status. Each unfinished job has an "entry", a key under `due` whose
+// name begins with its due time. The entries of one priority form a "line". layout.ts describes all keys.
+import type { RaftKvError } from "@raftkv/protocol";
+import { REQUEST_OPTIONS } from "../../options/options.js";
+import type { GetOptions, RequestOptions } from "../../options/options.js";
+import { requestOptionsOf } from "../../recipes/recipe-client.js";
+import { Claims, readVersions } from "../claims.js";
+import { refreshWithin } from "../clock.js";
+import { pages, prefixed } from "../context.js";
+import type { QueueClient, QueueContext, QueueReader } from "../context.js";
+import { PLAIN_ROOT, QUEUES_PREFIX, endOf, nextPossibleQueue } from "../keys.js";
+import { dueMsOf, dueText } from "../layout.js";
+import type { Layout } from "../layout.js";
+import { LINES, readyAtMsOf } from "../lines.js";
+
+export interface QueueCounts {
+  /** The jobs that are due and have no worker yet. */
+  readonly waiting: number;
+  /** The jobs whose delay or backoff has not passed. */
+  readonly delayed: number;
+  readonly active: number;
+  readonly dead: number;
+}
+
+export interface DeadJob {
+  readonly id: string;
+  /** The number of attempts that were made. */
+  readonly attempts: number;
+  readonly error: string;
+  readonly diedAtMs: number;
+  /** The schema has not checked this data, since it may be what the job died of. It is undefined if it is not JSON. */
+  readonly data: unknown;
+}
+
+export interface QueueStatus extends QueueCounts {
+  /** The finished jobs that are kept for their `keepMs`. */
+  readonly done: number;
+  readonly paused: boolean;
+  /** The time for which the oldest waiting job has been due, or 0 if none is waiting. */
+  readonly oldestWaitingMs: number;
+  readonly workers: number;
+  /** This is present while jobs wait and every worker's rate is used up. `untilMs` is the Unix time of the next window. */
+  readonly heldByRate?: { readonly max: number; readonly perMs: number; readonly untilMs: number };
+}
+
+const NAMES_PAGE = 256;
+
+/** Lists the queues' names. It reads one key of each queue, and then jumps past that queue's other keys. */
+export async function* listQueues(
+  client: QueueClient,
+  given: RequestOptions,
+): AsyncGenerator<string, void, undefined> {
+  REQUEST_OPTIONS.check("queues", given);
+  const options = { ...requestOptionsOf(given), limit: 1, keysOnly: true };
+  const end = endOf(QUEUES_PREFIX);
+  let start: Buffer = Buffer.from(QUEUES_PREFIX);
+  for (;;) {
+    const [first] = (await client.getRange({ start, end }, options)).entries;
+    if (first === undefined) return;
+    const key = Buffer.from(first.key);
+    const name = PLAIN_ROOT.exec(key.toString())?.[1];
+    if (name !== undefined && !/\p{Cc}/u.test(name)) yield name;
+    start = nextPossibleQueue(key);
+  }
+}
+
+/**
+ * Returns the time that separates waiting from delayed jobs. It is this machine's own if the cluster takes no write, for
+ * example from a user who may only read.
+ */
+export async function timeOf(context: QueueContext, options: RequestOptions): Promise<number> {
+  const { client, clock, layout } = context;
+  if (clock.isFresh) return clock.latestMs;
+  const { entries } = await client.getRange({ prefix: layout.due }, { ...options, limit: 1 });
+  // Reading the time is a write, which must not create a queue that does not exist.
+  if (entries.length === 0) return Date.now();
+  try {
+    await refreshWithin(clock, options);
+    return clock.latestMs;
+  } catch (error) {
+    const { code } = error as Partial<RaftKvError>;
+    if (["PERMISSION_DENIED", "NO_SPACE", "TOO_LARGE", "QUOTA_EXCEEDED"].includes(code ?? ""))
+      return Date.now();
+    throw error;
+  }
+}
+
+export async function countJobs(
+  reader: QueueReader,
+  claims: Claims,
+  nowMs: number,
+  options: RequestOptions,
+): Promise<QueueCounts> {
+  const atRevision = { ...options, revision: claims.revision };
+  const ranges = countedRanges(reader.layout, nowMs);
+  const [counts, active] = await Promise.all([
+    Promise.all(ranges.map(({ start, end }) => reader.client.count({ start, end }, atRevision))),
+    readVersions(reader, claims.heldByLiveEpochs(), atRevision),
+  ]);
+  const total = (kind: string): number =>
+    counts.filter((_, at) => ranges[at]?.kind === kind).reduce((sum, count) => sum + count, 0);
+  // A worker's clock may be a little ahead of this one, so a job that seems not to be due may be claimed already.
+  const activeNotDue = active.filter(({ name }) => dueMsOf(name) > nowMs).length;
+  const activeDue = active.length - activeNotDue;
+  return {
+    waiting: Math.max(0, total("due") - total("held") - activeDue),
+    delayed: total("later") + total("held") - activeNotDue,
+    active: active.length,
+    dead: total("dead"),
+  };
+}
+
+/**
+ * Returns the key ranges to count: the "dead" jobs, and three kinds for each line. Those are the entries whose time has
+ * come ("due"), the "later" entries, and the keys under `delay` that still block a due entry ("held").
+ */
+export function countedRanges({ dead, delay, due }: Layout, nowMs: number) {
+  const next = dueText(nowMs + 1);
+  const lineRanges = LINES.flatMap(({ end, start }) => [
+    { kind: "due", start: due + start, end: due + start + next },
+    { kind: "later", start: due + start + next, end: due + end },
+    { kind: "held", start: delay + start, end: delay + start + next },
+  ]);
+  return [{ kind: "dead", ...prefixed(dead) }, ...lineRanges];
+}
+
+export async function readStatus(
+  reader: QueueReader,
+  nowMs: number,
+  options: RequestOptions,
+): Promise<QueueStatus> {
+  const claims = await Claims.read(reader, options);
+  const atRevision = { ...options, revision: claims.revision };
+  const [counts, done, ...readyAtMs] = await Promise.all([
+    countJobs(reader, claims, nowMs, options),
+    reader.client.count(prefixed(reader.layout.result), atRevision),
+    // Entries with the due time 0 sort first but may be newer than the rest, so the two groups are searched separately.
+    ...LINES.flatMap(({ start }) => [
+      firstReadyAtMs(reader, claims, [start, start + dueText(1)], atRevision),
+      firstReadyAtMs(reader, claims, [start + dueText(1), start + dueText(nowMs + 1)], atRevision),
+    ]),
+  ]);
+  const { isPaused: paused, workers } = claims;
+  const oldestWaitingMs = Math.max(0, nowMs - Math.min(...readyAtMs));
+  const status = { ...counts, done, paused, oldestWaitingMs, workers };
+  const heldByRate =
+    counts.waiting === 0 ? undefined : await exhaustedRate(reader, workers, nowMs, atRevision);
+  return heldByRate === undefined ? status : { ...status, heldByRate };
+}
+
+/**
+ * If every worker's rate limit is used up, returns the limit whose window ends first. A worker with a limit has a key
+ * under `quota` with the value "max/perMs", so fewer keys than workers mean that one has no limit.
+ */
+async function exhaustedRate(
+  { client, layout }: QueueReader,
+  workers: number,
+  nowMs: number,
+  atRevision: GetOptions,
+): Promise<QueueStatus["heldByRate"]> {
+  const { entries } = await client.getRange(prefixed(layout.quota), atRevision);
+  if (entries.length < workers) return undefined;
+  let firstToEnd: QueueStatus["heldByRate"];
+  for (const rate of new Set(entries.map((kv) => kv.text()))) {
+    const [max = 0, perMs = 0] = rate.split("/").map(Number);
+    const window = Math.floor(nowMs / perMs);
+    const counter = await client.get(layout.counter(perMs, window), atRevision);
+    if (counter === null || Number(counter.text()) < max) return undefined;
+    const untilMs = (window + 1) * perMs;
+    if (untilMs < (firstToEnd?.untilMs ?? Infinity)) firstToEnd = { max, perMs, untilMs };
+  }
+  return firstToEnd;
+}
+
+/**
+ * Returns the time since which the first waiting entry between two names is due, or Infinity if there is none. An entry
+ * waits unless a key under `delay` blocks it, or a live "epoch" (a worker under one lease) has claimed it.
+ */
+async function firstReadyAtMs(
+  { client, layout: { delay, due } }: QueueReader,
+  claims: Claims,
+  [from, to]: readonly [string, string],
+  atRevision: GetOptions,
+): Promise<number> {
+  const names = { ...atRevision, keysOnly: true };
+  const range = { start: due + from, end: due + to };
+  for await (const { entries } of pages(client, range, { ...names, limit: NAMES_PAGE })) {
+    const unclaimedNames = entries.flatMap(({ key, modRevision }) => {
+      const name = key.slice(due.length);
+      return claims.isAlive(claims.holderOf(`${name} ${modRevision}`)?.epoch ?? "") ? [] : [name];
+    });
+    if (unclaimedNames.length === 0) continue;
+    const delays = await client.getRange(
+      { start: delay + unclaimedNames[0], end: `${delay}${unclaimedNames.at(-1)}\0` },
+      names,
+    );
+    const delayKeys = new Set(delays.entries.map(({ key }) => key));
+    const first = unclaimedNames.find((name) => !delayKeys.has(delay + name));
+    if (first !== undefined) return readyAtMsOf(first);
+  }
+  return Infinity;
+}

@@ -1,0 +1,245 @@
+// Implements `queue.get` and `queue.list`. A waiting, delayed or active job has an "entry", a key under `due`, and is
+// active if a live worker's claim holds that entry. Dead and done jobs are under `dead` and `result` (see layout.ts).
+import type { KeyValue } from "../../model/key-value.js";
+import { decodeJson } from "../../model/schema.js";
+import type { GetOptions, RequestOptions } from "../../options/options.js";
+import { Claims, claimedAtMsOf, readVersions } from "../claims.js";
+import { pages } from "../context.js";
+import type { QueueReader } from "../context.js";
+import type { Priority } from "../extras.js";
+import { decodeJob, dueMsOf, dueText, endOf, entryOf } from "../layout.js";
+import type { Entry, Layout, StoredJob } from "../layout.js";
+import { LINES, readyAtMsOf } from "../lines.js";
+
+export const JOB_STATES = ["waiting", "delayed", "active", "dead", "done"] as const;
+
+export type JobState = (typeof JOB_STATES)[number];
+
+export interface JobInfo {
+  readonly id: string;
+  readonly state: JobState;
+  /** The schema has not checked this data. It is undefined if it is not JSON, or if the job is done and was large. */
+  readonly data: unknown;
+  readonly priority: Priority;
+  /** The number of attempts that the job may have. */
+  readonly attempts: number;
+  /** The number of attempts that have failed. */
+  readonly failures: number;
+  /** The Unix time at which the job became due, was claimed, died or finished. It is null for a delayed job. */
+  readonly sinceMs: number | null;
+  /** The Unix time at which a delayed job is due. */
+  readonly dueAtMs: number | null;
+  /** The host and process of an active job's worker. */
+  readonly worker: string | null;
+  /** The last value that the handler of an active job has given to `job.progress`. */
+  readonly progress: unknown;
+  /** What the handler of a done job has returned. */
+  readonly result: unknown;
+  /** The error of the last attempt that failed, with its causes. */
+  readonly error: string | null;
+  readonly stack: string | null;
+  /** The name of the schedule that has added the job. */
+  readonly schedule: string | null;
+  readonly scheduledAtMs: number | null;
+}
+
+/** The claims of a queue at one revision, and the time that separates waiting from delayed jobs. */
+interface Moment {
+  readonly claims: Claims;
+  readonly nowMs: number;
+}
+
+const PAGE = 32;
+
+/** Returns undefined for bytes that are not JSON. */
+export function parsed(json: Uint8Array | undefined): unknown {
+  try {
+    return json === undefined ? undefined : decodeJson(json, null);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Resolves with undefined if the data is missing or is not JSON. */
+export async function dataOf(
+  { client, layout }: QueueReader,
+  id: string,
+  { data }: StoredJob,
+  options: GetOptions,
+): Promise<unknown> {
+  return parsed(data.length > 0 ? data : (await client.get(layout.payload + id, options))?.value);
+}
+
+/**
+ * A job that is in the queue hides a finished one with the same id. The key under `job` points to the name of the job's
+ * entry. A job without that key has its entry's name as its id.
+ */
+export async function readJob(
+  reader: QueueReader,
+  id: string,
+  nowMs: number,
+  options: RequestOptions,
+): Promise<JobInfo | null> {
+  const { client, layout } = reader;
+  const claims = await Claims.read(reader, options);
+  const atRevision = { ...options, revision: claims.revision };
+  const [pointer, dead] = await Promise.all([
+    client.get(layout.job + id, atRevision),
+    client.get(layout.dead + id, atRevision),
+  ]);
+  const name = pointer?.text() || id;
+  const kv = await client.get(layout.due + name, atRevision);
+  if (kv !== null && (decodeJob(kv.value).id ?? name) === id)
+    return describeEntry(reader, entryOf(name, kv), { claims, nowMs }, atRevision);
+  if (dead !== null) return describeEnded(reader, "dead", dead, atRevision);
+  const done = await client.get(layout.result + id, atRevision);
+  return done === null ? null : describeEnded(reader, "done", done, atRevision);
+}
+
+/** One page of a listing, which may be empty. `after` is the cursor for the next page. */
+export interface JobPage {
+  readonly jobs: readonly JobInfo[];
+  readonly after: string;
+}
+
+/** Each page has a revision of its own, so a job that changes its state meanwhile may be missed. */
+export async function* readJobs(
+  reader: QueueReader,
+  { after = "", nowMs, state }: { state: JobState; nowMs: number; after?: string },
+  options: RequestOptions,
+): AsyncGenerator<JobPage> {
+  if (state === "active") {
+    yield* readActiveJobs(reader, after, nowMs, options);
+    return;
+  }
+  // The cursor is the index of a range, as one digit, followed by the last key without its prefix.
+  for (const [at, { from, prefix, to }] of rangesOf(reader.layout, state, nowMs).entries()) {
+    const isBeforeCursor = `${at + 1}` <= after;
+    if (isBeforeCursor) continue;
+    const containsCursor = `${at}` < after;
+    const start = containsCursor ? `${after.slice(1)}\0` : from;
+    const range = { start: prefix + start, end: to === null ? endOf(prefix) : prefix + to };
+    for await (const { entries, revision } of pages(reader.client, range, { ...options, limit: PAGE })) {
+      const atRevision = { ...options, revision };
+      const jobs =
+        state === "dead" || state === "done"
+          ? await Promise.all(entries.map((kv) => describeEnded(reader, state, kv, atRevision)))
+          : await describeEntries(reader, prefix, entries, nowMs, atRevision);
+      const last = entries.at(-1)?.key.slice(prefix.length);
+      yield { jobs: jobs.filter((job) => job.state === state), after: `${at}${last}` };
+    }
+  }
+}
+
+/** Active jobs are found through the claims, so the cursor `after` is an entry's version. */
+async function* readActiveJobs(
+  reader: QueueReader,
+  after: string,
+  nowMs: number,
+  options: RequestOptions,
+): AsyncGenerator<JobPage> {
+  const claims = await Claims.read(reader, options);
+  const atRevision = { ...options, revision: claims.revision };
+  const versions = claims.heldByLiveEpochs().filter((version) => version > after);
+  versions.sort();
+  for (let at = 0; at < versions.length; at += PAGE) {
+    const page = versions.slice(at, at + PAGE);
+    const list = await readVersions(reader, page, atRevision);
+    const jobs = list.map((entry) => describeEntry(reader, entry, { claims, nowMs }, atRevision));
+    yield { jobs: await Promise.all(jobs), after: page.at(-1) ?? "" };
+  }
+}
+
+/**
+ * Returns the key ranges that may contain jobs of a state, from the highest priority to the lowest. A line holds the
+ * entries of one priority, sorted by due time. A job is delayed if that time is after `nowMs`, or if it still has a key
+ * under `delay`. A null `to` means the end of the prefix.
+ */
+function rangesOf({ dead, delay, due, result }: Layout, state: Exclude<JobState, "active">, nowMs: number) {
+  if (state === "dead" || state === "done")
+    return [{ prefix: state === "dead" ? dead : result, from: "", to: null }];
+  return LINES.flatMap(({ end, start }) => {
+    const next = start + dueText(nowMs + 1);
+    if (state === "waiting") return [{ prefix: due, from: start, to: next }];
+    return [
+      { prefix: delay, from: start, to: next },
+      { prefix: due, from: next, to: end },
+    ];
+  });
+}
+
+/** `keys` lie under `prefix`, which is that of the entries or of their delays. */
+async function describeEntries(
+  reader: QueueReader,
+  prefix: string,
+  keys: readonly KeyValue<string>[],
+  nowMs: number,
+  atRevision: GetOptions,
+): Promise<JobInfo[]> {
+  const { client, layout } = reader;
+  const claims = await Claims.read(reader, atRevision);
+  const read = async (kv: KeyValue<string>): Promise<JobInfo[]> => {
+    const name = kv.key.slice(prefix.length);
+    const entryKv = prefix === layout.due ? kv : await client.get(layout.due + name, atRevision);
+    return entryKv === null
+      ? []
+      : [await describeEntry(reader, entryOf(name, entryKv), { claims, nowMs }, atRevision)];
+  };
+  return (await Promise.all(keys.map(read))).flat();
+}
+
+async function describeEntry(
+  reader: QueueReader,
+  { name, value, version }: Entry,
+  { claims, nowMs }: Moment,
+  atRevision: GetOptions,
+): Promise<JobInfo> {
+  const { client, layout } = reader;
+  const job = decodeJob(value);
+  const holder = claims.holderOf(version);
+  const id = job.id ?? name;
+  const info = describe(id, job, await dataOf(reader, id, job, atRevision));
+  if (holder !== null && claims.isAlive(holder.epoch)) {
+    const progress = parsed((await client.get(layout.progress + version, atRevision))?.value);
+    const worker = claims.workerOf(holder.epoch);
+    return { ...info, state: "active", worker, sinceMs: claimedAtMsOf(holder), progress };
+  }
+  if (dueMsOf(name) > nowMs || (await client.get(layout.delay + name, atRevision)) !== null)
+    return { ...info, state: "delayed", dueAtMs: readyAtMsOf(name) };
+  return { ...info, sinceMs: readyAtMsOf(name) };
+}
+
+export async function describeEnded(
+  reader: QueueReader,
+  state: "dead" | "done",
+  { key, value }: KeyValue<string>,
+  atRevision: GetOptions,
+): Promise<JobInfo> {
+  const prefix = state === "dead" ? reader.layout.dead : reader.layout.result;
+  const id = key.slice(prefix.length);
+  const job = decodeJob(value);
+  // A done job's payload has been deleted, so a payload under its id would belong to a later job.
+  const data = state === "dead" ? await dataOf(reader, id, job, atRevision) : parsed(job.data);
+  return { ...describe(id, job, data), state, sinceMs: job.diedAtMs };
+}
+
+function describe(id: string, { attempts, error, extras = {}, failed }: StoredJob, data: unknown): JobInfo {
+  const { priority = "normal", result, schedule = null, scheduledAtMs = null, stack = null } = extras;
+  return {
+    id,
+    state: "waiting",
+    data,
+    priority,
+    attempts,
+    failures: failed,
+    sinceMs: null,
+    dueAtMs: null,
+    worker: null,
+    progress: undefined,
+    result,
+    error,
+    stack,
+    schedule,
+    scheduledAtMs,
+  };
+}
