@@ -4,14 +4,10 @@
 //   ca/            the certificate authority
 //   nodes/NAME/    a member's settings, its certificate, and a script that installs them on its machine
 //   clients/USER/  the certificate with which a client logs in
-//
-// The next commands depend on where a member runs: on this machine straight from its folder, on another machine, in a
-// Kubernetes pod (`kubernetesNamespace` is then not null), or embedded in a program.
-import { existsSync, writeFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { join, relative } from "node:path";
 import type { Argv } from "yargs";
 import { locationOf } from "@raftkv/node/internal/light";
-import { shellWord } from "@raftkv/node/visible-text";
 import type { Chosen, Context, ExitCode, Heading } from "@raftkv/base/command";
 import { EXIT, usageError } from "@raftkv/base/command";
 import { CLIENT_DIR } from "../connect/client-folder.js";
@@ -28,33 +24,17 @@ import {
   textOption,
 } from "../input/shared-options.js";
 import { findKeyFile } from "../input/files/backup-key.js";
-import { holdsBackup } from "../input/files/backup-source.js";
 import { fileArgument } from "../input/directory-argument.js";
 import { parseDuration, parseLongDuration } from "../input/duration.js";
 import { say, sayJson, sayTable } from "../output/output.js";
-import {
-  BACKUP_VARIABLES,
-  backupDifferences,
-  needsVariables,
-  newBackup,
-  setBackup,
-} from "../setup/backup.js";
-import { BACKUP_KEY, EMBEDDED, INSTALLER, SETTINGS_FILE } from "../setup/folders.js";
-import { kubernetesInstall, kubernetesNamespace, kubernetesRenewal } from "../setup/kubernetes.js";
-import { addressOf, isLocal, parseHost, parseMachines, wordsOf } from "../setup/machines.js";
-import type { Machine } from "../setup/machines.js";
-import { withPriorities } from "../setup/priorities.js";
+import { backupDifferences } from "../setup/backup.js";
+import { EMBEDDED } from "../setup/folders.js";
+import { addressOf, parseHost, wordsOf } from "../setup/machines.js";
 import { refreshSetup } from "../setup/refresh.js";
 import { restoreArguments } from "../setup/restore-from.js";
-import {
-  addClient,
-  addMember,
-  createSetup,
-  readMembers,
-  renew,
-  runningIn,
-} from "../setup/setup-directory.js";
-import type { Issued, Target } from "../setup/setup-directory.js";
+import { readMembers } from "../setup/setup-directory.js";
+import { renewCertificates, setUpBackup, setUpClient, setUpCluster, setUpMember } from "../setup/steps.js";
+import type { Outcome, SetupRequest } from "../setup/steps.js";
 
 interface Arguments {
   readonly _: readonly (string | number)[];
@@ -69,227 +49,6 @@ interface Arguments {
   readonly embed?: boolean;
   readonly newCa?: boolean;
   readonly json: boolean;
-}
-
-/** The parsed arguments of `setup`, or of any subcommand but `refresh`. */
-interface SetupRequest extends Target {
-  /** The positional arguments, joined by spaces. */
-  readonly text: string;
-  readonly extraHosts: readonly string[];
-  readonly priorities: string | null;
-  readonly backupTo: string | null;
-  readonly keyFile: string | null;
-  /** The location and options that the members are restored with, as words for a shell. */
-  readonly restore: string | null;
-  readonly isEmbedded: boolean;
-  readonly isNewCa: boolean;
-  /** Whether RAFTKV_ENDPOINTS is set. It overrides the client folder, and may aim the next steps elsewhere. */
-  readonly hasEndpointsVariable: boolean;
-  /** The name by which the suggested commands call raftkv. */
-  readonly raftkv: string;
-  /** The setup directory as it is shown in messages and suggested commands. */
-  readonly shown: string;
-}
-
-interface Outcome {
-  readonly issued: readonly Issued[];
-  readonly members: readonly Machine[];
-  /** The commands that the user runs next. */
-  readonly next: readonly string[];
-  readonly notes?: readonly string[];
-}
-
-function startCommand({ raftkv, restore, shown }: SetupRequest, machine: Machine): string {
-  const file = (name: string): string => shellWord(join(shown, "nodes", machine.name, name));
-  if (!isLocal(machine))
-    return `${file(INSTALLER)} ${restore === null ? "" : `--restore ${restore} `}root@${machine.host}`;
-  const start = `${raftkv} node start --config ${file(SETTINGS_FILE)} &`;
-  return restore === null
-    ? start
-    : `${raftkv} backup restore ${restore} --config ${file(SETTINGS_FILE)} && { ${start} }`;
-}
-
-function backupNotes({ backupTo, raftkv, shown }: SetupRequest): string[] {
-  if (backupTo === null)
-    return [
-      `this cluster has no backup: \`${raftkv} setup backup s3://BUCKET/PREFIX\`, or a shared directory, gives it one`,
-    ];
-  return [
-    `keep a copy of ${join(shown, BACKUP_KEY)} away from the cluster: nothing can be restored without it`,
-    ...(needsVariables(backupTo)
-      ? [
-          `first put the bucket's credentials into ${join(shown, BACKUP_VARIABLES)}; a node that you start yourself needs them as variables`,
-        ]
-      : []),
-    ...(backupTo.startsWith("s3://")
-      ? []
-      : [`${backupTo} must exist, and all members must share it and be able to write there`]),
-  ];
-}
-
-/** An embedded node takes its settings from the program, so its machine needs only the certificates. */
-function copyCommand({ shown }: SetupRequest, { host, name }: Machine): string {
-  const target = host.includes(":") ? `[${host}]:` : `${host}:`;
-  return `scp ${shellWord(join(shown, "nodes", name))}/{ca,cert,key}.pem ${shellWord(target)}`;
-}
-
-function deployCommand(request: SetupRequest, machine: Machine): string {
-  if (kubernetesNamespace([machine]) !== null) return kubernetesRenewal(request.shown);
-  return request.isEmbedded ? copyCommand(request, machine) : startCommand(request, machine);
-}
-
-function firstSteps(request: SetupRequest, members: readonly Machine[]): string[] {
-  if (request.isEmbedded)
-    return members.filter((member) => !isLocal(member)).map((member) => copyCommand(request, member));
-  const namespace = kubernetesNamespace(members);
-  if (namespace !== null) return firstStepsInKubernetes(request, members, namespace);
-  return [
-    ...members.map((member) => startCommand(request, member)),
-    ...(request.hasEndpointsVariable ? ["unset RAFTKV_ENDPOINTS"] : []),
-    `export RAFTKV_CLIENT_DIR=${shellWord(join(request.directory, "clients", "root"))}`,
-  ];
-}
-
-function firstStepsInKubernetes(
-  request: SetupRequest,
-  members: readonly Machine[],
-  namespace: string,
-): string[] {
-  const { backupTo, restore, shown } = request;
-  const outsideKubernetes = members.filter((member) => kubernetesNamespace([member]) === null);
-  const starts = outsideKubernetes.map((machine) => startCommand(request, machine));
-  // The manifests need a backup's location, and restore only from that one.
-  const canUseManifests = backupTo !== null && (restore === null || restore === shellWord(backupTo));
-  if (!canUseManifests) return starts;
-  // Pods that find a backup wait for the restore Jobs, so they do not become ready.
-  const wait = restore === null ? ["kubectl rollout status statefulset raftkv"] : [];
-  return [...kubernetesInstall(shown, namespace, backupTo), ...wait, ...starts];
-}
-
-/** Pods and embedded nodes do not read the settings in their folders. */
-function prioritized(
-  { isEmbedded, priorities }: SetupRequest,
-  machines: readonly Machine[],
-): readonly Machine[] {
-  const members = withPriorities(machines, priorities);
-  const unread = members.find(
-    (one) => one.leaderPriority !== undefined && (isEmbedded || kubernetesNamespace([one]) !== null),
-  );
-  if (unread === undefined) return members;
-  throw usageError(
-    `${unread.name} will not read its ${SETTINGS_FILE}: give it the variable RAFTKV_LEADER_PRIORITY`,
-  );
-}
-
-async function setUpCluster(request: SetupRequest): Promise<Outcome> {
-  const members = prioritized(request, parseMachines(request.text));
-  const next = firstSteps(request, members);
-  const issued = await createSetup(
-    request,
-    members,
-    request.extraHosts,
-    request.backupTo === null ? null : newBackup(request.backupTo, request.keyFile),
-  );
-  if (request.isEmbedded) writeFileSync(join(request.directory, EMBEDDED), "");
-  const notes = request.isEmbedded
-    ? ["pass each node's ca.pem, cert.pem and key.pem to embedNode as `tls`"]
-    : backupNotes(request);
-  if (
-    kubernetesNamespace(members) !== null &&
-    (next.length === 0 || request.extraHosts.length === 0 || request.restore !== null)
-  )
-    notes.push(
-      "the pods need their names in --extra-hosts, and --backup-to, and a restore needs the Jobs: see docs/kubernetes.md",
-    );
-  if (request.backupTo !== null && request.keyFile === null && holdsBackup(request.backupTo))
-    notes.push(
-      `${request.backupTo} holds a backup, which this new key does not open. To restore it, run setup with --restore-from and --backup-key-file. To change its cluster's CA, run \`${request.raftkv} setup renew --new-ca\` in the old directory`,
-    );
-  return { issued, members, next, notes };
-}
-
-async function setUpBackup(request: SetupRequest): Promise<Outcome> {
-  if (request.backupTo === null) throw usageError("give one location: a directory, or s3://BUCKET/PREFIX");
-  if (request.isEmbedded)
-    throw usageError("these nodes are embedded: give embedNode the settings backupTo and backupKeyFile");
-  const members = await readMembers(request.directory);
-  setBackup(request.directory, members, request.backupTo, request.keyFile);
-  if (kubernetesNamespace(members) !== null) {
-    const notes = [
-      ...backupNotes(request),
-      "running nodes need a restart, and running pods the steps of docs/reference/upgrading.md",
-    ];
-    return { issued: [], members, next: firstSteps(request, members), notes };
-  }
-  const next = members.filter((member) => !isLocal(member)).map((member) => startCommand(request, member));
-  const notes = [...backupNotes(request), "nodes that are running need a restart afterwards, one at a time"];
-  return { issued: [], members, next, notes };
-}
-
-async function setUpMember(request: SetupRequest): Promise<Outcome> {
-  const [word = "", ...more] = wordsOf(request.text);
-  if (more.length > 0) throw usageError("give one member: a cluster adds its members one at a time");
-  // A name may be listed already, if the user has deleted that member's folder in order to get a new one.
-  const others = (await readMembers(request.directory)).filter(({ name }) => !word.startsWith(`${name}=`));
-  const members = prioritized(request, parseMachines(word, others));
-  const [machine] = members as [Machine];
-  const { host, name, peerPort, witness } = machine;
-  const peer = shellWord(addressOf(host, peerPort));
-  const add = `${request.raftkv} member add ${name} --peer ${peer}${witness ? " --witness" : ""}`;
-  const issued = await addMember(request, others, machine, request.extraHosts);
-  return { issued: [issued], members, next: [add, deployCommand(request, machine)] };
-}
-
-async function setUpClient(request: SetupRequest): Promise<Outcome> {
-  const issued = await addClient(request, request.text);
-  const next = issued.name === "root" ? [] : [`${request.raftkv} user add ${issued.name} --no-password`];
-  return { issued: [issued], members: [], next };
-}
-
-async function renewCertificates(request: SetupRequest): Promise<Outcome> {
-  const members = await readMembers(request.directory);
-  const runningNames = request.isNewCa ? await runningIn(request.directory, members) : [];
-  const issued = await renew(request, wordsOf(request.text), request.isNewCa, runningNames);
-  const isRenewed = (member: Machine): boolean =>
-    issued.some(({ kind, name }) => kind === "nodes" && name === member.name);
-  // A node on this machine reads its certificate from the setup directory, so it needs no copy.
-  const remoteMembers = members.filter((member) => isRenewed(member) && !isLocal(member));
-  const next = remoteMembers.map((member) => deployCommand(request, member));
-  if (!request.isNewCa) return { issued, members, next };
-  return { issued, members, ...newCaSteps(request, remoteMembers, runningNames, next) };
-}
-
-/**
- * Everyone must trust a new CA before any node presents its certificates. The nodes that are running from this
- * directory (`runningNames`) have therefore got their files under the prefix `new-`, and the user moves them last.
- */
-function newCaSteps(
-  request: SetupRequest,
-  remoteMembers: readonly Machine[],
-  runningNames: readonly string[],
-  deployCommands: readonly string[],
-): Pick<Outcome, "next" | "notes"> {
-  const switchCommands = [...deployCommands];
-  for (const name of runningNames) {
-    const path = (file: string): string => shellWord(join(request.shown, "nodes", name, file));
-    const moves = ["key.pem", "cert.pem"].map((file) => `mv ${path(`new-${file}`)} ${path(file)}`);
-    switchCommands.push(moves.join(" && "));
-  }
-  const ca = shellWord(join(request.shown, "ca", "ca.pem"));
-  const trustCommands = remoteMembers.map(
-    ({ host, name }) => `ssh root@${host} 'cat >> /etc/raftkv/${name}/ca.pem' < ${ca}`,
-  );
-  const notes = [
-    `first append ${ca} to the ca.pem of every client, and give the clients their new folders at the end`,
-    `the old CA is locked out once ${ca} has replaced the ca.pem of every node`,
-  ];
-  if (request.isEmbedded || kubernetesNamespace(remoteMembers) !== null) {
-    // Only the user knows where these nodes keep their files.
-    const step = `append ${ca} to the ca.pem of every node too, and once all have loaded it, replace their cert.pem and key.pem`;
-    return { next: [], notes: notes.toSpliced(1, 0, step) };
-  }
-  if (switchCommands.length === 0) return { next: [], notes };
-  return { next: [...trustCommands, "sleep 30", ...switchCommands], notes };
 }
 
 async function report(
