@@ -225,10 +225,9 @@ function sayVerdict(context: Context, plan: Plan, run: Run, summary: Summary, pa
   const hasClusterStarted = ownClient !== null;
   if (hasClusterStarted && hasProgram) {
     const needsLoad = writes.count === 0 && plan.isService && plan.load === null;
-    say(
-      context,
-      `the program made ${counted(writes.count, "write")}${needsLoad ? "; --load gives it work" : ""}`,
-    );
+    // The writes are counted by a watch, which cannot tell who made them.
+    const who = plan.load === null ? "the program" : "the program and its load";
+    say(context, `${who} made ${counted(writes.count, "write")}${needsLoad ? "; --load gives it work" : ""}`);
   }
   if (hasClusterStarted) {
     const { gets, longestPauseMs, puts } = totalsOf(run);

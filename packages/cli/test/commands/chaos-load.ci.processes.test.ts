@@ -34,7 +34,10 @@ describe("a service under raftkv chaos", () => {
 
   it("gets work from --load, and is checked before and after a fault", async () => {
     const run = await shop("kill-all");
-    await run.ends(0, /check passed[^]*kill-all ended[^]*check passed[^]*^the program made [1-9][^]*^PASS/m);
+    await run.ends(
+      0,
+      /check passed[^]*kill-all ended[^]*check passed[^]*^the program and its load made [1-9][^]*^PASS/m,
+    );
     expect(run.output()).not.to.match(/^auditing/m);
   });
 
