@@ -226,7 +226,10 @@ function sayVerdict(context: Context, plan: Plan, run: Run, summary: Summary, pa
   if (hasClusterStarted && hasProgram) {
     const needsLoad = writes.count === 0 && plan.isService && plan.load === null;
     // The writes are counted by a watch, which cannot tell who made them.
-    const who = plan.load === null ? "the program" : "the program and its load";
+    const writers = ["the program"];
+    if (writes.count > 0 && plan.load !== null) writers.push("its load");
+    if (writes.count > 0 && plan.checkEach !== null) writers.push("its check");
+    const who = new Intl.ListFormat("en-GB").format(writers);
     say(context, `${who} made ${counted(writes.count, "write")}${needsLoad ? "; --load gives it work" : ""}`);
   }
   if (hasClusterStarted) {

@@ -36,7 +36,7 @@ describe("a service under raftkv chaos", () => {
     const run = await shop("kill-all");
     await run.ends(
       0,
-      /check passed[^]*kill-all ended[^]*check passed[^]*^the program and its load made [1-9][^]*^PASS/m,
+      /check passed[^]*kill-all ended[^]*check passed[^]*^the program, its load and its check made [1-9][^]*^PASS/m,
     );
     expect(run.output()).not.to.match(/^auditing/m);
   });
@@ -128,11 +128,14 @@ describe("a service under raftkv chaos", () => {
       ...serviceOf('await client.get("k")'),
     ]).ends(0, /freeze ended\n[^]*^PASS/m));
 
-  for (const flag of ["check-each", "check"])
+  for (const [flag, counted] of [
+    ["check-each", "the program and its check made [1-9]\\d*"],
+    ["check", "the program made 0"],
+  ])
     it(`gets no verdict without a request, even if --${flag} makes some @long`, () =>
       chaos(["--faults=kill-all", `--${flag}=${KV} put k v; sleep 1`, ...serviceOf("")]).ends(
         3,
-        /^INCOMPLETE: the program made no request.* --load$/m,
+        new RegExp(`^${counted} [^]*^INCOMPLETE: the program made no request.* --load$`, "m"),
       ));
 
   const watch = `{ method: "POST", body: '{"create_request":{"key":"aw=="}}' }`;
