@@ -3,10 +3,10 @@
 import { closeWithTest, stoppedClock } from "@raftkv/kit";
 import { nextTurn } from "@raftkv/base/timers";
 import { expect } from "chai";
-import { COPIES, DiskSpace } from "../../dist/data-dir/disks/disk-space.js";
-import type { FileSystemSpace } from "../../dist/data-dir/disks/disk-space.js";
-import { SmallDisk } from "../support/small-disk.js";
-import { loggerInto } from "../support/plain-parts.js";
+import { COPIES, DiskSpace } from "../../../dist/data-dir/disks/disk-space.js";
+import type { FileSystemSpace } from "../../../dist/data-dir/disks/disk-space.js";
+import { SmallDisk } from "../../support/small-disk.js";
+import { loggerInto } from "../../support/plain-parts.js";
 
 const MIB = 1024 * 1024;
 const CHECK_MS = 100;
