@@ -48,7 +48,7 @@ describeInBrowser("the console's logins", () => {
     await page.locator("textarea").fill("root's secret");
     const logInAgain = async (user: string): Promise<string> => {
       await page.evaluate("sessionStorage.setItem('raftkv-ticket', 'expired')");
-      await press(page, "Refresh");
+      // The page polls its node, so it soon asks for a login by itself.
       await logIn(page, user);
       await page.goto(urlOf(cluster, "#/keys?new=1"));
       return page.locator("textarea").inputValue();
