@@ -79,7 +79,7 @@ export const PROGRAMS = {
     returning: [20, "a member dies and returns under a steady load, and then another dies, beside etcd", bench("returning/main")],
     streams: [30, "appends beside puts; long streams, many streams, trimming", bench("by-turns/streams")],
     counters: [5, "increments beside puts, and puts while a million keys expire", bench("by-turns/counters")],
-    queue: [10, "the work queue beside BullMQ; long queues, many workers, idle workers, order for each key, waits", bench("queue/main")],
+    queue: [10, "the work queue beside BullMQ; long queues, many workers, idle workers, order for each key, adds to a key, waits", bench("queue/main")],
     console: [7, "browsing a million keys, and what open pages cost a node; --picture for the README", bench("console/main")],
     wal: [1, "a synced batch in zero-filled, recycled and growing files", bench("wal")],
     store: [5, "the store alone", bench("store")],

@@ -158,6 +158,21 @@ groups:
         annotations:
           summary: "{{ $labels.node }} cannot use the backup's location; raftkv status gives the reason"
 
+      # A service reports the gauges of its queues with queueMetrics. All its copies report the same, hence the max.
+      - alert: RaftkvQueueHasDeadJobs
+        expr: max by (prefix, queue) (raftkv_queue_jobs{state="dead"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "the queue {{ $labels.prefix }}{{ $labels.queue }} has {{ $value }} dead jobs or items; raftkv queue jobs gives their errors"
+
+      - alert: RaftkvQueueBehind
+        expr: max by (prefix, queue) (raftkv_queue_oldest_waiting_seconds unless raftkv_queue_paused == 1) > 900
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "a job or item of the queue {{ $labels.prefix }}{{ $labels.queue }} has waited for {{ $value | humanizeDuration }}"
+
       # The holder is no label of the alert, because a change of the largest holder would start the minute anew.
       # It is "#1" unless Prometheus scrapes as root, or the cluster has no users.
       - alert: RaftkvLimitNearlyReached

@@ -37,6 +37,7 @@ describe("the package raftkv, laid out", () => {
       expect(existsSync(join(folder, "packages/console/dist/page.json")), "the console's page").to.equal(
         true,
       );
+      expect(existsSync(join(folder, "contrib/prometheus/alerts.yaml")), "the alerts").to.equal(true);
       const libraries = Object.keys({ ...manifest.dependencies, ...manifest.optionalDependencies });
       const isFound = (file, specifier) =>
         specifier.startsWith(".")

@@ -1,8 +1,8 @@
-// The package ships the manual, but not the sources, tests and examples to which its pages also link.
+// The package ships the manual and the alerts, but not the sources, tests and examples to which its pages also link.
 import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 
-export const MANUAL = ["README.md", "CHANGELOG.md", "docs"];
+export const MANUAL = ["README.md", "CHANGELOG.md", "docs", "contrib/prometheus"];
 /** Matches code, which is left unchanged, or a link to a relative path. */
 const LINK = /```[^]*?```|`[^`\n]*`|!?\[([^[\]]*)\]\(([^\s:#)]+)(?:#[^)]*)?\)/g;
 
@@ -11,7 +11,7 @@ export function removeDeadLinks(root) {
   const docs = readdirSync(join(root, "docs"), { recursive: true });
   for (const page of [...MANUAL, ...docs.map((name) => join("docs", name))]) {
     if (!page.endsWith(".md")) continue;
-    const isShipped = (path) => MANUAL.includes(join(dirname(page), path).split("/")[0]);
+    const isShipped = (path) => MANUAL.some((one) => `${join(dirname(page), path)}/`.startsWith(`${one}/`));
     const text = readFileSync(join(root, page), "utf8");
     writeFileSync(
       join(root, page),

@@ -11,14 +11,14 @@ import { httpText, scrape } from "../meters/scrape.js";
 import { millis, rate, times } from "../report/format.js";
 import { median } from "../report/summary.js";
 import type { Table } from "../report/tables.js";
-import { addressesOf, inTurns, withFolder, withSide } from "../running.js";
-import { raftkv } from "../sides/raftkv.js";
+import { inTurns, withFolder } from "../running.js";
+import { adds } from "./adds.js";
+import { DATA, repeat, withClient } from "./load.js";
 import { HANDLERS, ourSide, redisMissing, withBullMq } from "./sides.js";
 import type { QueueSide } from "./sides.js";
 
 /** A round has this many jobs for each second of --seconds. */
 const JOBS_PER_SECOND = 5_000;
-const DATA = { to: "ann@example.com", order: 12_345 };
 const DAY_MS = 24 * 3_600_000;
 const WORKERS = 16;
 const BACKLOG = 100_000;
@@ -34,38 +34,9 @@ interface Round {
   readonly workWrites: number;
 }
 
-function withClient(
-  turns: Turns,
-  body: (client: Client, endpoints: string[]) => Promise<void>,
-): Promise<void> {
-  const options = {
-    directory: turns.options.directory,
-    nodes: 3,
-    signal: turns.signal,
-    profileDirectory: null,
-  };
-  return withSide(raftkv, options, async (running) => {
-    const endpoints = addressesOf(running);
-    const client = await connect({ endpoints, timeoutMs: 60_000 });
-    try {
-      await body(client, endpoints);
-    } finally {
-      await client.close();
-    }
-  });
-}
-
 async function writesOf(endpoints: readonly string[]): Promise<number> {
   const counts = await Promise.all(endpoints.map((address) => scrape(address, ["raftkv_proposals_total"])));
   return counts.flat().reduce((sum, count) => sum + count, 0);
-}
-
-async function repeat(count: number, callers: number, act: () => Promise<unknown>): Promise<void> {
-  let left = count;
-  const caller = async (): Promise<void> => {
-    while ((left -= 1) >= 0) await act();
-  };
-  await Promise.all(Array.from({ length: callers }, caller));
 }
 
 /** Runs workers until they have finished `jobs`, and returns the times of the first job and of the end. */
@@ -351,5 +322,5 @@ const wait: Part = {
 await runParts({
   name: "bench queue",
   count: { about: "finished jobs, and delayed jobs", usual: 1_000_000 },
-  parts: { bullmq, long, workers, ordered, wait },
+  parts: { bullmq, long, workers, ordered, adds, wait },
 });

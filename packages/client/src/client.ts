@@ -64,8 +64,8 @@ import type {
 } from "./history/past-options.js";
 import type { UndoResult } from "./history/undo.js";
 import { listQueues } from "./queue/observation/inspect.js";
-import { OrderedQueue } from "./queue/ordered-queue.js";
-import type { OrderedQueueOptions } from "./queue/ordered-queue.js";
+import { OrderedQueue } from "./queue/ordered/ordered-queue.js";
+import type { OrderedQueueOptions } from "./queue/ordered/ordered-queue.js";
 import type { QueueOptions } from "./queue/queue-options.js";
 import { Queue } from "./queue/queue.js";
 import type { Requests } from "./requests/requests.js";
@@ -208,11 +208,14 @@ export class Client extends KeyValueClient {
     return new Queue(this, this.#streams, name, options);
   }
 
-  /** Returns a handle to a queue that keeps each key's items in order. Nothing is sent. Fails like `queue`. */
-  orderedQueue<Input = unknown, Output = Input>(
+  /**
+   * Returns a handle to a queue that keeps each key's items in order. `Result` is what its handlers return, and `wait`
+   * gives. Nothing is sent. Fails like `queue`.
+   */
+  orderedQueue<Input = unknown, Output = Input, Result = unknown>(
     name: string,
     options: OrderedQueueOptions<Input, Output> = NO_OPTIONS,
-  ): OrderedQueue<Input, Output> {
+  ): OrderedQueue<Input, Output, Result> {
     return new OrderedQueue(this, this.#streams, name, options);
   }
 

@@ -55,8 +55,14 @@ export type {
 } from "./history/past-options.js";
 export type { SkipReason, UndoProgress, UndoResult } from "./history/undo.js";
 export { Queue } from "./queue/queue.js";
-export { OrderedQueue } from "./queue/ordered-queue.js";
-export type { KeyBacklog, OrderedJob, OrderedQueueOptions } from "./queue/ordered-queue.js";
+export { OrderedQueue } from "./queue/ordered/ordered-queue.js";
+export type {
+  EndedItem,
+  ItemOptions,
+  KeyBacklog,
+  OrderedJob,
+  OrderedQueueOptions,
+} from "./queue/ordered/ordered-queue.js";
 export { Worker } from "./queue/worker/worker.js";
 export { PermanentError } from "./queue/failures.js";
 export { queueMetrics } from "./queue/observation/metrics.js";

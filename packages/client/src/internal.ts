@@ -6,16 +6,27 @@ export { compare, del, put } from "./model/operations.js";
 export type { Operation } from "./model/operations.js";
 export { inexactNumbersIn } from "./model/inexact-numbers.js";
 export { toByteCount } from "./model/stream-options.js";
-export { JOB_DEFAULTS, jobWrites } from "./queue/adding.js";
-export { hasData, pageOf, promotionStep, removal, retryOf, unlessChanged } from "./queue/changes.js";
+export { JOB_DEFAULTS, NOT_ATTEMPTED, jobWrites } from "./queue/adding.js";
+export {
+  hasData,
+  lacksItems,
+  pageOf,
+  promotionStep,
+  removal,
+  retryOf,
+  unlessChanged,
+} from "./queue/changes.js";
+export { parsed } from "./queue/context.js";
 export type { QueueReader } from "./queue/context.js";
 export { countedRanges, readStatus } from "./queue/observation/inspect.js";
 export { PRIORITIES } from "./queue/extras.js";
-export { JOB_STATES, parsed, readJob, readJobs } from "./queue/observation/job-info.js";
+export { JOB_STATES, readJob, readJobs } from "./queue/observation/job-info.js";
 export type { JobInfo, JobState } from "./queue/observation/job-info.js";
 export { isNameInLine } from "./queue/lines.js";
+export { dropStep } from "./queue/ordered/drops.js";
+export { noteIn, restartOf } from "./queue/ordered/items.js";
 export { listSchedules } from "./queue/schedules/schedules.js";
-export { JOB_KEY, NAMESPACED_ROOT, PLAIN_ROOT, QUEUE_KEY, queueOfTimeStream, rootOf } from "./queue/keys.js";
+export { JOB_KEY, NAMESPACED_QUEUE, PLAIN_QUEUE, queueOfTimeStream, rootOf } from "./queue/keys.js";
 export { toOperation, txn, withAll } from "./model/txn.js";
 export type { Compare } from "@raftkv/protocol";
 export { patiently, willPass } from "./base/passing.js";

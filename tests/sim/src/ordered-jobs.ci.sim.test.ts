@@ -18,8 +18,8 @@ const bugIn = (file: string) => (says: string, original: string, replacement: st
 });
 const [ofRun, ofAdd, ofItems, ofWait] = [
   bugIn("worker/held-key"),
-  bugIn("ordered-queue"),
-  bugIn("items"),
+  bugIn("ordered/adds"),
+  bugIn("ordered/items"),
   bugIn("waiting"),
 ];
 
@@ -28,48 +28,48 @@ const WRONG_END = /the wait for/;
 const MUTANTS = [
   ofRun(
     "an item's commit depends on the tail",
-    "if (item === null) reads.push",
-    "reads.push",
+    "...changes.compares,",
+    "...changes.compares, compare(folder.tail).modRevision.equals(tail?.modRevision ?? 0),",
     /a conflict repeats the handler/,
   ),
-  ofRun("a key that goes on gets no successor", "[advance, ...this.#successor()]", "[advance]", STUCK),
-  ofRun("a key ends although an add has slipped in", ".if(isSameTail)", "", STUCK),
-  ofRun("a key ends although its handler has added to it", " || keys.get(tailName) === true", "", STUCK),
-  ofAdd(
-    "only a key's first add enqueues its job",
-    "tx.enqueue(this.#jobOf(key));",
-    `const job = this.#jobOf(key);
-    void tx.get(folder.tail).then((tail) => tail === null && tx.enqueue(job)).catch(() => {});`,
-    /every item ends \(removed /,
+  ofItems("a key that goes on gets no successor", "String(number)), ...writes]", "String(number))]", STUCK),
+  ofItems(
+    "a key ends although an add has slipped in",
+    ".if(compare(folder.tail).modRevision.equals(tail?.modRevision ?? 0))",
+    "",
+    STUCK,
+  ),
+  ofRun(
+    "a key ends although its handler has added to it",
+    " || changes.keys().get(tailName) === true",
+    "",
+    STUCK,
   ),
   ofAdd(
     "two adds in one transaction take the same number",
-    "tx.increment(folder.tail);",
-    `return tx.get(folder.tail).then((tail) => {
-      tx.put(folder.tail, String(numberIn(tail) + 1));
-      tx.put(folder.item(numberIn(tail) + 1), json);
-    });`,
+    "lastNumbers.set(folder.tail, number);",
+    "",
     STUCK,
   ),
+  ofAdd("once overlooks a result", "earlier?.kv || result", "earlier?.kv", /added twice|run twice/),
   ofItems(
-    "the items lie outside the queue's prefix",
-    "`${itemsPrefix(queue)}",
-    "`x/${itemsPrefix(queue)}",
-    /outside the queue's prefix/,
+    "an item's id is its place",
+    "\\n${createRevision}\\n`)\n    .update(value)",
+    "`)",
+    /no id of its own/,
   ),
-  ofItems("an item's id is its place", "\\n${createRevision}\\n`).update(value)", "`)", /no id of its own/),
   ofWait(
     "a wait watches only from now on",
-    "fromRevision: unfinishedAt + 1, ",
-    "",
+    "{ fromRevision, signal }",
+    "{ signal }",
     /no answer .* after the last fault/,
   ),
   ofWait(
     "a wait takes the result of an earlier job or step",
-    'if (outcome !== "unfinished") return outcome;',
+    "if (!Array.isArray(outcome)) return outcome;",
     `const result = await client.get(layout.result + id, { signal });
     if (result !== null) return describeEnded(context, "done", result, { signal });
-    if (outcome !== "unfinished") return outcome;`,
+    if (!Array.isArray(outcome)) return outcome;`,
     WRONG_END,
   ),
   ofWait("a wait overlooks a death", 'pointer?.text() === ""', "false", WRONG_END),

@@ -1,5 +1,5 @@
 import { isUtf8 } from "node:buffer";
-import { asBuffer } from "@raftkv/base";
+import { QUEUE_KEY, asBuffer } from "@raftkv/base";
 import type { Client, WatchEvent } from "@raftkv/client";
 import { visible } from "@raftkv/node/visible-text";
 import { waitUntil } from "@raftkv/launcher";
@@ -8,7 +8,6 @@ import type { Timeline } from "../report/timeline.js";
 
 const CHANGES_SHOWN = 5;
 const VALUE_LENGTH_MAX = 60;
-const QUEUE_KEY = /queues\/[^/]+\/v1\//;
 
 const shown = (value: Buffer): string =>
   isUtf8(value) ? visible(value.toString()) : `0x${value.toString("hex")}`;

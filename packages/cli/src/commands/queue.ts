@@ -83,6 +83,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
             choices: ["high", "normal", "low"] as const,
           })
           .option("keep", textOption("the time for which the finished job and its result are kept", "none"))
+          .option("once", flagOption("do not add the job while a result is kept under --id"))
           .example(`$0 queue add mail '{"to":"ann"}' --delay 10m`, "a job that is due in ten minutes"),
       chosen.runs(add),
     )

@@ -4,7 +4,7 @@
 // its own. A "large" prefix has too many keys for that. There, a release that only deletes also writes one key again,
 // which the compare of the prefix then notices.
 import { compare } from "@raftkv/client";
-import { NAMESPACED_ROOT } from "@raftkv/client/internal";
+import { NAMESPACED_QUEUE } from "@raftkv/client/internal";
 import type { Compare } from "@raftkv/client/internal";
 import { spanOf } from "../export/chunks.js";
 import type { Change, Plan } from "./plan.js";
@@ -67,7 +67,7 @@ function busyParts(
   const ids = new Set([...changes, ...kept].map(({ key }) => idOf(key)));
   const ends = new Map<string, string>();
   for (const id of busyKeys) {
-    const common = (isOfQueue(id) ? NAMESPACED_ROOT : STREAM_OR_LOCK).exec(id)?.[0] ?? "";
+    const common = (isOfQueue(id) ? NAMESPACED_QUEUE : STREAM_OR_LOCK).exec(id)?.[0] ?? "";
     if (ends.has(common) || ids.has(id)) continue;
     const isOwn = common.length <= prefix.length || [...ids].some((one) => one.startsWith(common));
     if (isOwn) ends.set(id, `${id}\0`);

@@ -1,6 +1,7 @@
 // Reads the keys under a prefix, and tells the settings from the keys that programs keep there.
+import { QUEUE_KEY } from "@raftkv/base";
 import type { Client, KeyValue, RangeOptions } from "@raftkv/client";
-import { QUEUE_KEY, expiringKeysAt } from "@raftkv/client/internal";
+import { expiringKeysAt } from "@raftkv/client/internal";
 import { spanOf } from "../export/chunks.js";
 
 export const isOfQueue = (key: string): boolean => QUEUE_KEY.test(key);

@@ -16,6 +16,7 @@ const CLAIM = /^[0-9a-f]{16}\/\d+$/;
 interface Job {
   readonly layout: Layout;
   readonly id: string;
+  readonly isOnce: boolean;
   /** The key under `job` comes first, if the job has one. */
   readonly entries: [ExportEntry, ...ExportEntry[]];
 }
@@ -70,6 +71,7 @@ export class JobImport {
     }
     // The export's `job/` keys are dropped and rebuilt in `#addJob`, so that no id is reserved without its job.
     if (kind === "job") return this.#roots.has(rootOf(layout));
+    if (kind === "item") return true;
     if (kind === "delay" && isNameInLine(rest)) {
       this.#delays.set(layout.due + rest, entry);
       return true;
@@ -109,7 +111,8 @@ export class JobImport {
     const id = isDead || decodedJob.id === null ? rest : Buffer.from(decodedJob.id).toString("latin1");
     const needsReservation = isDead || decodedJob.id !== null;
     const reservation = { ...entry, key: bytesOf(layout.job + id), value: bytesOf(isDead ? "" : rest) };
-    const job: Job = { layout, id, entries: needsReservation ? [reservation, entry] : [entry] };
+    const isOnce = decodedJob.extras?.once === true;
+    const job: Job = { layout, id, isOnce, entries: needsReservation ? [reservation, entry] : [entry] };
     const delay = this.#delays.get(entry.key.toString("latin1"));
     if (delay !== undefined) job.entries.push(delay);
     if (decodedJob.data.length > 0) await this.#write(job, this.#skippedDuplicates);
@@ -122,12 +125,13 @@ export class JobImport {
    * The write also requires `extraCompares`, and `tally` counts the job if it is left out.
    */
   #write(
-    { entries, id, layout }: Job,
+    { entries, id, isOnce, layout }: Job,
     tally: SkipTally,
     extraCompares: readonly Compare[] = [],
   ): Promise<void> {
     // An id that has the form of an entry's name may also be taken by a job without a `job/` key.
     const conflictingKeys = isEntryName(id) ? [layout.job + id, layout.due + id] : [layout.job + id];
+    if (isOnce) conflictingKeys.push(layout.result + id);
     const onSkipped = (): void => {
       tally.count += 1;
       this.leftOutKeys += entries.length;

@@ -2,20 +2,16 @@ import { compare } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { queueOfTimeStream } from "@raftkv/client/internal";
 import { QUEUES_PREFIX } from "@raftkv/client/queue-layout";
-import { counted } from "@raftkv/base/command";
 import type { ExportEntry } from "./export-reader.js";
+import { ItemImport } from "./item-import.js";
 import { JobImport } from "./job-import.js";
 import type { KeyBatches, KeyChange } from "./key-batches.js";
 import { changeOf, ifAbsent } from "./key-changes.js";
-import { quoted } from "./naming.js";
 import { StreamImport } from "./stream-import.js";
 import type { StreamLine } from "./stream-lines.js";
 
 /** The key and value that map an HTTP stream's path to the id of its records (docs/reference/http-streams.md). */
 const HTTP_PATH = { key: "http-streams/paths/", value: /^\{"id":"([0-9a-f]{32})",/ };
-
-/** The folder of a key in an ordered queue, in any namespace (docs/reference/queues.md). */
-const ITEMS_FOLDER = /^.*queues\/[^/]+\/ordered\/[^/]+\/(?=(?:\d+|head|tail)$)/s;
 
 export type RecordImport = Pick<StreamImport, "add" | "flush" | "end">;
 
@@ -31,30 +27,27 @@ export class KeyImport {
   readonly #client: Client;
   readonly #batches: KeyBatches;
   readonly #jobs: JobImport;
-  readonly #warn: (text: string) => void;
-  readonly #liveFolders: string[] = [];
-  /** The latest folder of items in the export, and whether the cluster has items there. */
-  #folder = { name: "", isLive: false };
+  readonly #items: ItemImport;
   /** The paths of streams over HTTP, which are written last. */
   readonly #httpPaths: KeyChange[] = [];
 
   constructor(client: Client, batches: KeyBatches, warn: (text: string) => void, sparesKeys = false) {
     this.#sparesKeys = sparesKeys;
     this.#client = client;
-    this.#warn = warn;
     this.#batches = batches;
     this.#jobs = new JobImport(batches, warn);
+    this.#items = new ItemImport(client, batches, warn);
   }
 
   /** The number of added keys that were not written, because they exist or their jobs were left out. */
   get leftOutKeys(): number {
-    return this.#jobs.leftOutKeys + this.sparedKeys;
+    return this.#jobs.leftOutKeys + this.#items.leftOutKeys + this.sparedKeys;
   }
 
   /** Imports one key, which is a part of a job, an ordinary key, or the path of an HTTP stream. */
   async add(entry: ExportEntry): Promise<void> {
     const { key, value } = entry;
-    if (key.includes(QUEUES_PREFIX) && ((await this.#jobs.add(entry)) || (await this.#leavesItemOut(key))))
+    if (key.includes(QUEUES_PREFIX) && ((await this.#items.add(entry)) || (await this.#jobs.add(entry))))
       return;
     const id = key.includes(HTTP_PATH.key) ? HTTP_PATH.value.exec(value.toString())?.[1] : undefined;
     const onSkipped = (): void => void (this.sparedKeys += 1);
@@ -101,29 +94,10 @@ export class KeyImport {
     return this.#batches.flush();
   }
 
-  /** The imported items of a key would take the numbers of those that it has, so they are left out, as its job is. */
-  async #leavesItemOut(key: Buffer): Promise<boolean> {
-    const [name] = ITEMS_FOLDER.exec(key.toString("latin1")) ?? [];
-    if (name === undefined) return false;
-    if (name !== this.#folder.name) {
-      this.#folder = {
-        name,
-        isLive: (await this.#client.get(Buffer.from(`${name}tail`, "latin1"))) !== null,
-      };
-      if (this.#folder.isLive) this.#liveFolders.push(name);
-    }
-    if (this.#folder.isLive) this.#jobs.leftOutKeys += 1;
-    return this.#folder.isLive;
-  }
-
   /** Must be called when the whole export has been read, and its streams are durable. */
   async end(): Promise<void> {
     for (const path of this.#httpPaths) await this.#batches.add(path);
+    await this.#items.end();
     await this.#jobs.end();
-    const [example] = this.#liveFolders;
-    if (example !== undefined)
-      this.#warn(
-        `left out the items of ${counted(this.#liveFolders.length, "key")} with items already, such as ${quoted(Buffer.from(example, "latin1"))}`,
-      );
   }
 }

@@ -87,12 +87,14 @@ describe("raftkv queue", () => {
     expect(await refused(line("purge hooks --yes"))).to.equal("2 USAGE");
     expect(await must(line("skip hooks tenant-7"))).to.equal('1 item skipped: "bad"\n');
     expect(await refused(line("skip hooks tenant-7"))).to.equal("1 JOB_NOT_FOUND");
-    await hooks.jobs.purge("all");
+    for (const kind of ["due", "job"]) await client.delete({ prefix: `web/queues/hooks/v1/${kind}/` });
+    expect(await must(line("list"))).to.match(/\nhooks +0 +0 +0 +2\n$/);
     expect(await must(line("keys hooks"))).to.match(/\ntenant-7 +1 +stopped +0 +"good"/);
     await must(line("retry hooks tenant-7"));
     expect(await must(line("retry hooks --all"))).to.contain("1 job");
     expect(await refused(line("add hooks 1"))).to.equal("2 USAGE");
-    await must(line("remove hooks a"));
+    await hooks.add("a", 2);
+    expect(await must(line("remove hooks a"))).to.equal("2 items removed\n");
     expect(await must(line("keys hooks"))).to.match(/ERROR\ntenant-7 +1 +waiting +0 +"good" +-\n$/);
     expect(await refused(line("keys hoks"))).to.equal("1 QUEUE_NOT_FOUND");
   });
@@ -110,23 +112,43 @@ describe("raftkv queue", () => {
     expect(seen).to.deep.equal([1, 2]);
   });
 
-  it("imports no items over those that a key has, and refuses an add that was not awaited", async () => {
+  it("imports no items over those that a key has", async () => {
     const client = await connectClient();
     const hooks = client.orderedQueue("live");
     for (const key of ["k", "other"]) await hooks.add(key, "old");
     const input = Buffer.from(await must("export queues/live/ --prefix"));
     for (const key of ["k", "other"]) await hooks.remove(key);
-    const unawaited = (key: string) =>
-      client.stm((tx) => {
-        tx.put("beside", "");
-        void hooks.add(tx, key, "lost");
-      });
-    for (const key of ["k", ""]) expect(await codeOf(unawaited(key))).to.equal("INVALID_ARGUMENT");
-    expect(await client.get("beside")).to.equal(null);
     for (const item of ["new 1", "new 2"]) await hooks.add("k", item);
     expect((await run(["import"], { input })).err).to.match(/left out the items of 1 key .*live\/ordered\/k/);
     expect(await hooks.get("k")).to.include({ items: 2, data: "new 1" });
     expect(await hooks.get("other")).to.include({ items: 1, data: "old", state: "waiting" });
+  });
+
+  it("imports an item with its id, and neither it nor a job with once a second time", async () => {
+    const client = await connectClient();
+    const [ledger, mail] = [client.orderedQueue<number>("once-é"), client.queue<number>("once-mail")];
+    const once = (id: string) => ({ id, keepMs: 3_600_000, once: true });
+    for (let item = 1; item <= 12; item += 1)
+      await ledger.add("k/é", item, item % 2 === 0 ? once(`é${item}`) : {});
+    await must("queue add once-mail 0 --id m --keep 1h --once");
+    expect(await refused("queue add once-mail 0 --id m --once")).to.equal("2 USAGE");
+    const input = Buffer.from(await must("export queues/once- --prefix"));
+    await Promise.all([ledger.remove("k/é"), mail.remove("m")]);
+
+    await run(["import"], { input });
+    const seen: number[] = [];
+    const workers = [ledger, mail].map((queue) => queue.work(({ data }) => (seen.push(data), data)));
+    expect(await Promise.all([ledger.wait("é12"), mail.wait("m")])).to.containSubset([
+      { result: 12 },
+      { result: 0 },
+    ]);
+    expect(seen.filter(Boolean).join()).to.equal("1,2,3,4,5,6,7,8,9,10,11,12");
+    expect(await refused("queue add once-mail 0 --id m --keep 1h --once")).to.equal("1 JOB_EXISTS");
+
+    expect((await run(["import"], { input })).err).to.match(/left out 6 items/);
+    await until("the items have run", async () => (await ledger.get("k/é")) === null);
+    await Promise.all(workers.map((worker) => worker.close()));
+    expect(seen.slice(13)).to.deep.equal([1, 3, 5, 7, 9, 11]);
   });
 
   it("calls no key stopped while its worker keeps up", async () => {

@@ -1,6 +1,7 @@
 // The procedure that `undo` (one revision), `undelete` (deletions) and `revert` (all changes of a period) share. The
 // cluster gives each selected key a verdict: "restore" if the change can be taken back, "done" if the key is already in
 // the wanted state, or else the reason to skip the key.
+import { QUEUE_KEY } from "@raftkv/base";
 import { byteString } from "@raftkv/protocol";
 import type {
   CheckedChange,
@@ -13,7 +14,6 @@ import type {
 } from "@raftkv/protocol";
 import type { Bytes } from "../base/bytes.js";
 import { asBuffer } from "../base/key-value-forms.js";
-import { QUEUE_KEY } from "../queue/keys.js";
 import { KEYS_SHOWN } from "./history.js";
 
 /** One command reverts at most this many changes, and restores values of at most this size. */
@@ -156,7 +156,7 @@ class Tally {
     const isRepeated = this.#previousKey !== null && asBuffer(key).equals(this.#previousKey);
     this.#previousKey = key;
     if (isRepeated) return void this.#keysWithRemains.push(key);
-    const isOfQueue = QUEUE_KEY.test(byteString(key));
+    const isOfQueue = verdict !== "stream" && QUEUE_KEY.test(byteString(key));
     // A revert does not count the keys of a job that was added and finished within the period as unchanged keys.
     if (verdict === "done" && isOfQueue && isRevert(query)) return;
     this.checked += 1;

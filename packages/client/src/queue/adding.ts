@@ -11,11 +11,13 @@ import type { NamingClock } from "./lines.js";
 
 export const JOB_DEFAULTS = { attempts: 5, backoffMs: 1_000 };
 
+export const NOT_ATTEMPTED = { failed: 0, error: null, diedAtMs: null };
+
 export interface NewJob extends StoredJob {
   readonly delayMs: number;
 }
 
-type AddingContext = Pick<QueueContext, "layout" | "limits"> & { readonly clock: NamingClock };
+export type AddingContext = Pick<QueueContext, "layout" | "limits"> & { readonly clock: NamingClock };
 
 /** Returns whether the job's data is small enough to be stored in its entry. */
 export function fitsEntry({ limits }: AddingContext, { data, extras }: StoredJob): boolean {
@@ -53,6 +55,7 @@ export function jobOperation(
   // Even a generated id may be taken, if the operation is committed twice or the program reuses the id.
   // An id that has the form of an entry's name may belong to a job that has no key under `job`.
   const prefixesToCheck = isEntryName(id) ? [layout.job, layout.due] : [layout.job];
+  if (job.extras?.once === true) prefixesToCheck.push(layout.result);
   const isNew = prefixesToCheck.map((prefix) => compare(prefix + id).version.equals(0));
   const { op, nested } = toOperation(
     txn()

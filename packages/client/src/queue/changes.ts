@@ -1,6 +1,7 @@
 // The administrative changes to a queue: pause, retry, promote, remove and purge. A job's "entry" is its key under
 // `due`, and a "plain" name is an entry's name before a priority or mark is added. layout.ts describes all keys.
 import type { Compare } from "@raftkv/protocol";
+import { invalid } from "../base/invalid.js";
 import type { KeyValue } from "../model/key-value.js";
 import { compare, del, get, put } from "../model/operations.js";
 import type { Operation } from "../model/operations.js";
@@ -17,14 +18,16 @@ import { damagedJob, decodeJob, dueMsOf, encodeJob, entryOf } from "./layout.js"
 import type { Layout, StoredJob } from "./layout.js";
 import { nameAfter, nameInLine } from "./lines.js";
 import type { NamingClock } from "./lines.js";
+import { backlogsWithJobs } from "./ordered/backlogs.js";
+import { Folder, restartOf } from "./ordered/items.js";
 
 /** What it takes to work out the change of a job. The console implements it on a node's store. */
 export interface JobSource extends QueueReader {
   readonly clock: NamingClock;
 }
 
-/** The number of operations that it takes to remove one job, with the compare and the nested transaction. */
-const REMOVAL_OPERATIONS = 8;
+/** The number of operations that it takes to remove one job, with the compares and the nested transaction. */
+const REMOVAL_OPERATIONS = 9;
 const PAGE = 128;
 /** The TTL of the key that blocks a job during its promotion. An interrupted promotion delays the job this long. */
 const BLOCK_TTL = { ttlSeconds: 30 };
@@ -46,7 +49,7 @@ export async function retryJob(context: QueueContext, id: string, options: Reque
       { start: deadKey, end: `${deadKey}\0` },
       options,
     );
-    if (entries.length === 0) return false;
+    if (entries.length === 0) return restartKey(context, id, options);
     const retries = await retriesOf(context, entries, revision, options);
     if (retries.length === 0) throw damagedJob(id);
     if ((await commitEach(context, retries, options)) > 0) return true;
@@ -60,7 +63,15 @@ export async function retryAllJobs(context: QueueContext, options: RequestOption
   const paging = { ...options, limit: pageOf(context) };
   for await (const { entries, revision } of pages(client, prefixed(layout.dead), paging))
     retried += await commitEach(context, await retriesOf(context, entries, revision, options), options);
+  for await (const page of backlogsWithJobs(context, options))
+    for (const { key, name } of page)
+      if (name === undefined && (await restartKey(context, key, options))) retried += 1;
   return retried;
+}
+
+/** Gives a stopped key of an ordered queue a job. Returns false if the id is no such key. */
+async function restartKey(context: QueueContext, key: string, options: RequestOptions): Promise<boolean> {
+  return (await commitEach(context, [restartOf(context, key)], options)) > 0;
 }
 
 /** Returns a transaction for each of the dead jobs whose data is intact. */
@@ -169,33 +180,39 @@ export async function promoteJob(
   return false;
 }
 
-/** @param more deletions that are committed with the job's, such as those of an ordered queue's items. */
+/** Refuses the job of a key with items, which would be left behind. */
 export async function removeJob(
   context: QueueContext,
   id: string,
   options: RequestOptions,
-  more: readonly Operation[] = [],
 ): Promise<boolean> {
   const { client, layout } = context;
   for (;;) {
+    const reads = [layout.job + id, layout.due + id, new Folder(layout, id).tail].map((key) => get(key));
     const { results } = await client
       .txn()
-      .then(get(layout.job + id), get(layout.due + id), get(layout.result + id, { keysOnly: true }))
+      .then(...reads, get(layout.result + id, { keysOnly: true }))
       .commit(options);
-    const [pointer = null, firstEntry = null, result = null] = results.map(found);
+    const [pointer = null, firstEntry = null, tail = null, result = null] = results.map(found);
+    if (tail !== null) throw hasItems(id);
     // A job without a key under `job` is still in its first entry, whose name is the id.
     const kv =
       pointer ?? (firstEntry !== null && decodeJob(firstEntry.value).id === null ? firstEntry : null);
-    if (kv === null && more.length === 0)
-      return result !== null && deleteKey(context, layout.result + id, options);
-    const removed = await client
-      .txn()
-      .if(compare(kv?.key ?? layout.job + id).modRevision.equals(kv?.modRevision ?? 0))
-      .then(...removal(layout, id, pointer?.text() ?? id), ...more)
-      .commit(options);
-    if (removed.succeeded)
-      return kv !== null || removed.results.some((one) => one.kind === "delete" && one.deleted > 0);
+    if (kv === null) return result !== null && deleteKey(context, layout.result + id, options);
+    const step = unlessChanged(kv, removal(layout, id, pointer?.text() ?? id), lacksItems(layout, id));
+    if ((await commitEach(context, [step], options)) > 0) return true;
   }
+}
+
+/** The condition for removing a job alone. */
+export function lacksItems(layout: Layout, id: string): Compare {
+  return compare(new Folder(layout, id).tail).version.equals(0);
+}
+
+function hasItems(key: string): Error {
+  return invalid(
+    `${JSON.stringify(key)} is a key with items in an ordered queue: skip its dead item, or remove the key with all its items`,
+  );
 }
 
 export async function purgeJobs(
@@ -207,6 +224,9 @@ export async function purgeJobs(
   const purge = new Purge(context, options);
   if (which === "done") return purge.deleteKeys(layout.result);
   const startRevision = await purge.revisionNow();
+  // The items behind a dead one have not failed, so removing them along with it would be a surprise.
+  for await (const page of backlogsWithJobs(context, { ...options, revision: startRevision }))
+    for (const { key, name } of page) if (which === "all" || !name) throw hasItems(key);
   if (which === "dead") return purge.removeJobs("dead");
   // Results are deleted first. Removing a job also deletes an earlier result with its id, which would go uncounted.
   let removed = await purge.deleteKeys(layout.result);
@@ -217,6 +237,7 @@ export async function purgeJobs(
   for (const prefix of [layout.claim, layout.claimed])
     await purge.deleteKeys(prefix, { maxCreateRevision: startRevision });
   removed += await purge.deleteKeys(layout.result);
+  await deleteKey(context, layout.ordered, options);
   await clock.erase(options);
   return removed;
 }
@@ -254,13 +275,10 @@ class Purge {
     for await (const { entries } of this.#pages(prefix, {})) {
       const removals = entries.map(({ key, value }) => {
         const nameOrId = key.slice(prefix.length);
-        const deletions =
-          state === "due"
-            ? removal(layout, decodeJob(value).id ?? nameOrId, nameOrId)
-            : removal(layout, nameOrId, "");
+        const id = state === "due" ? (decodeJob(value).id ?? nameOrId) : nameOrId;
         return txn()
-          .if(compare(key).version.greaterThan(0))
-          .then(...deletions);
+          .if(compare(key).version.greaterThan(0), lacksItems(layout, id))
+          .then(...removal(layout, id, state === "due" ? nameOrId : ""));
       });
       removed += await commitEach(this.#context, removals, this.#options);
     }
@@ -284,16 +302,18 @@ class Purge {
   }
 }
 
-/**
- * Deletes every key that a job can have, and an earlier result under its id, which would show it as done. `name` is that
- * of its entry, and is empty for a dead job.
- */
-export function removal(
-  { dead, delay, due, job, payload, result }: Layout,
+/** Deletes every key that an unfinished job can have. `name` is that of its entry, and is empty for a dead job. */
+export function jobDeletions(
+  { dead, delay, due, job, payload }: Layout,
   id: string,
   name: string,
 ): Operation[] {
-  return [job + id, payload + id, dead + id, result + id, due + name, delay + name].map((key) => del(key));
+  return [job + id, payload + id, dead + id, due + name, delay + name].map((key) => del(key));
+}
+
+/** Deletes a job, and an earlier result under its id, which would show it as done. */
+export function removal(layout: Layout, id: string, name: string): Operation[] {
+  return [...jobDeletions(layout, id, name), del(layout.result + id)];
 }
 
 /** Commits independent transactions together, and returns the number of those that succeeded. */

@@ -29,6 +29,7 @@ export class Claims {
   /** The revision at which the claims were read. */
   readonly revision: number;
   isPaused = false;
+  isOrdered = false;
   readonly #layout: Layout;
   readonly #byKey = new Map<string, Claim>();
   /** The claims that list each version, oldest first. */
@@ -81,10 +82,11 @@ export class Claims {
 
   /** Applies the change of any key. Returns the claim that it creates, or null. */
   apply(key: string, kv: Omit<ClaimKey, "key"> | null): Claim | null {
-    const { claim, claimed, claimer, paused } = this.#layout;
+    const { claim, claimed, claimer, ordered, paused } = this.#layout;
     if (key.startsWith(claim) || key.startsWith(claimed))
       return kv === null ? this.#delete(key) : this.#add(key, kv);
     if (key === paused) this.isPaused = kv !== null;
+    if (key === ordered) this.isOrdered = kv !== null;
     if (!key.startsWith(claimer)) return null;
     if (kv === null) this.#liveEpochs.delete(key.slice(claimer.length));
     else this.#liveEpochs.set(key.slice(claimer.length), asBuffer(kv.value).toString());

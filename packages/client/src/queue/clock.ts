@@ -92,6 +92,11 @@ export class ClusterClock {
     return this.#pendingRead;
   }
 
+  /** Takes a reading in the background. That only improves the order of later jobs, so errors are ignored. */
+  refreshSoon(): void {
+    if (!this.isFresh) this.refresh().catch(() => {});
+  }
+
   /** Deletes the stream, which the next reading creates again. */
   async erase(options: RequestOptions): Promise<void> {
     await this.#stream.delete(options);

@@ -1,13 +1,15 @@
 import { DEFAULT_LIMITS } from "@raftkv/protocol";
 import type { Limits } from "@raftkv/protocol";
 import type { Bytes } from "../base/bytes.js";
+import type { HistoryResult } from "../history/past.js";
+import type { HistoryOptions } from "../history/past-options.js";
 import type { RangeOptions, RangeResult } from "../kv/range-query.js";
 import type { Range } from "../model/key-range.js";
 import type { KeyValue } from "../model/key-value.js";
 import type { OperationResult, PutFields } from "../model/operations.js";
+import { decodeJson } from "../model/schema.js";
 import type { GetOptions, RequestOptions } from "../options/options.js";
 import type { RecipeClient } from "../recipes/recipe-client.js";
-import type { StmBody } from "../recipes/stm-attempt.js";
 import type { StmContext } from "../recipes/stm.js";
 import type { StreamContext } from "../reading/stream-context.js";
 import type { Stream } from "../stream/stream.js";
@@ -20,7 +22,7 @@ import type { Isolation } from "./worker/isolation.js";
 export interface QueueClient extends RecipeClient {
   put(key: string, value: Bytes, options?: PutFields & RequestOptions): Promise<unknown>;
   count(keys: Range, options?: GetOptions): Promise<number>;
-  stm<Result>(body: StmBody<Result>, options?: RequestOptions): Promise<Result>;
+  history(key: string, options: HistoryOptions): Promise<HistoryResult>;
   stream(name: string): Stream<string>;
 }
 
@@ -30,8 +32,10 @@ export interface QueueReader {
     get(key: string, options: GetOptions): Promise<KeyValue<string> | null>;
     getRange(keys: Bounds, options: RangeOptions): Promise<RangeResult<string>>;
     count(keys: Bounds, options: GetOptions): Promise<number>;
+    history(key: string, options: HistoryOptions): Promise<{ entries: readonly { time: Date | null }[] }>;
   };
   readonly layout: Layout;
+  readonly stm: Pick<StmContext, "prefix">;
 }
 
 /** The keys in [start, end). */
@@ -87,6 +91,15 @@ export function queueContext(
 /** Returns the key that a `get` in a transaction has found. */
 export function found(result: OperationResult | undefined): KeyValue | null {
   return result?.kind === "get" ? result.kv : null;
+}
+
+/** Returns undefined for bytes that are not JSON. */
+export function parsed(json: Uint8Array | undefined): unknown {
+  try {
+    return json === undefined ? undefined : decodeJson(json, null);
+  } catch {
+    return undefined;
+  }
 }
 
 export function prefixed(prefix: string): Bounds {

@@ -20,6 +20,13 @@ export interface Extras {
   readonly refusals?: number | undefined;
   /** What the handler of a finished job has returned. */
   readonly result?: unknown;
+  /** Set if that could not be stored. The job's error then says why. */
+  readonly isResultLost?: true | undefined;
+  readonly once?: true | undefined;
+  /** Marks the job of a key in an ordered queue. It is the number of the key's first item when the job was made. */
+  readonly item?: number | undefined;
+  /** The key that a finished item had. */
+  readonly key?: string | undefined;
 }
 
 /** The priorities in the order in which workers serve them. */
@@ -29,6 +36,7 @@ export const PRIORITIES: readonly Priority[] = ["high", "normal", "low"];
 export function extrasOf(stored: object): Extras {
   const { keepMs, missed, overlap, priority, refusals, result, schedule, scheduledAtMs, stack, trace } =
     stored as Extras;
+  const { isResultLost, item, key, once } = stored as Extras;
   const count = (value: number | undefined) => (Number.isSafeInteger(value) ? value : undefined);
   return {
     priority: PRIORITIES.find((one) => one === priority),
@@ -41,6 +49,10 @@ export function extrasOf(stored: object): Extras {
     stack: typeof stack === "string" ? stack : undefined,
     refusals: count(refusals),
     result,
+    isResultLost: isResultLost === true || undefined,
+    once: once === true || undefined,
+    item: count(item),
+    key: typeof key === "string" ? key : undefined,
   };
 }
 

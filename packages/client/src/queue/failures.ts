@@ -20,6 +20,15 @@ export function isPermanent(error: unknown): boolean {
   return PERMANENT in Object(error);
 }
 
+/** The error for a done job whose result could not be stored. */
+export function lostResult(
+  { error, id }: { id: string; error: string | null },
+  cause?: unknown,
+): RaftKvError {
+  const message = `the result of the job ${id} is not kept: ${error ?? "it cannot be stored"}`;
+  return new RaftKvError("INVALID_VALUE", message, { cause });
+}
+
 /** Describes whatever a handler has thrown, with its causes, in a text that is short enough to store. */
 export function errorText(error: unknown): string {
   let text: string;

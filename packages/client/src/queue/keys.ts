@@ -1,17 +1,20 @@
-// Builds and recognizes the keys of a queue. They all begin with its "root", which is `<namespace>queues/<name>/v1/`.
-// This is a stored format (docs/reference/queues.md). The state machine has its own frozen patterns for it.
+// Builds and recognizes the keys of a queue. Those of its jobs begin with its "root", `<namespace>queues/<name>/v1/`.
+// This is a stored format (docs/reference/queues.md). `QUEUE_KEY` of @raftkv/base must match every key of it.
+import { QUEUE_KEY } from "@raftkv/base";
+
 export const QUEUES_PREFIX = "queues/";
 const VERSION = "/v1/";
+const FOLDERS = "/ordered/";
 const ROOT = `${QUEUES_PREFIX}([^/]+)${VERSION}`;
-const JOB_KINDS = "claim|claimed|cron|dead|delay|due|job|payload";
 
-/** Matches the keys of a queue in any namespace. */
-export const QUEUE_KEY = new RegExp(`${ROOT}(?:${JOB_KINDS}|claimer|control|progress|quota|rate|result)/`);
 /** Splits a key of a job or schedule into its namespace, its queue's name, its kind and the rest. */
-export const JOB_KEY = new RegExp(`^(.*?)${ROOT}(${JOB_KINDS})/(.+)$`, "s");
-/** Matches the root of a key that has no namespace, and captures the queue's name. */
-export const PLAIN_ROOT = new RegExp(`^${ROOT}`);
-export const NAMESPACED_ROOT = new RegExp(`^.*${ROOT}`, "s");
+export const JOB_KEY = new RegExp(
+  `^(.*?)${ROOT}(claim|claimed|cron|dead|delay|due|item|job|payload)/(.+)$`,
+  "s",
+);
+/** These match a queue's key up to the slash after its name, which they capture: without a namespace, and in any. */
+export const PLAIN_QUEUE = new RegExp(`^${QUEUE_KEY.source}`);
+export const NAMESPACED_QUEUE = new RegExp(`^.*${QUEUE_KEY.source}`, "s");
 const TIME_STREAM = new RegExp(`^(.*)${ROOT}time$`, "s");
 
 /**
@@ -26,18 +29,25 @@ const TIME_STREAM = new RegExp(`^(.*)${ROOT}time$`, "s");
  * - `progress/<version>`: the progress of an attempt.
  * - `cron/<name>`: a schedule.
  * - `rate/<perMs>/<window>`: a counter of a rate limit.
+ * - `item/<id>`: the place of an ordered queue's item that has an id (see ordered/items.ts).
  */
 export class Layout {
+  readonly namespace: string;
+  /** The prefix of an ordered queue's items. It lies outside the root, but within the queue's permission. */
+  readonly folders: string;
   readonly claim: string;
   /** The claims on entries that are reserved for newer workers. A worker of 0.3.0 does not see them (C17). */
   readonly claimed: string;
   readonly claimer: string;
+  /** This key exists once an ordered worker has run, so that tools know the queue's kind while it is empty. */
+  readonly ordered: string;
   /** This key exists while the queue is paused. It follows the claims, so that one read and one watch cover both. */
   readonly paused: string;
   readonly cron: string;
   readonly dead: string;
   readonly delay: string;
   readonly due: string;
+  readonly item: string;
   readonly job: string;
   readonly payload: string;
   readonly progress: string;
@@ -52,14 +62,18 @@ export class Layout {
   /** `namespace` is only for readers that see whole keys. A namespaced client adds its prefix by itself. */
   constructor(name: string, namespace = "") {
     const root = `${namespace}${QUEUES_PREFIX}${name}${VERSION}`;
+    this.namespace = namespace;
+    this.folders = `${namespace}${QUEUES_PREFIX}${name}${FOLDERS}`;
     this.claim = `${root}claim/`;
     this.claimed = `${root}claimed/`;
     this.claimer = `${root}claimer/`;
+    this.ordered = `${root}control/ordered`;
     this.paused = `${root}control/paused`;
     this.cron = `${root}cron/`;
     this.dead = `${root}dead/`;
     this.delay = `${root}delay/`;
     this.due = `${root}due/`;
+    this.item = `${root}item/`;
     this.job = `${root}job/`;
     this.payload = `${root}payload/`;
     this.progress = `${root}progress/`;
@@ -76,11 +90,6 @@ export class Layout {
   }
 }
 
-/** Returns the prefix of an ordered queue's items. The queue's permission and its export cover it. */
-export function itemsPrefix(name: string): string {
-  return `${QUEUES_PREFIX}${name}/ordered/`;
-}
-
 export function rootOf({ due }: Layout): string {
   return due.slice(0, -"due/".length);
 }
@@ -94,11 +103,10 @@ export function endOf(prefix: string): string {
 export function nextPossibleQueue(key: Buffer): Buffer {
   const slash = key.indexOf("/", QUEUES_PREFIX.length);
   if (slash === -1) return Buffer.concat([key, Buffer.of(0)]);
-  const folder = key.subarray(0, slash);
-  const queueRoot = Buffer.concat([folder, Buffer.from(VERSION)]);
-  if (key.compare(queueRoot) < 0) return queueRoot;
-  // "0" follows "/" in ASCII, so this is the first key after the folder.
-  return Buffer.concat([folder, Buffer.from("0")]);
+  // "0" follows "/" in ASCII, so that is the first key after the folder.
+  const places = PLAIN_QUEUE.test(key.toString()) ? ["0"] : [FOLDERS, VERSION, "0"];
+  const starts = places.map((place) => Buffer.concat([key.subarray(0, slash), Buffer.from(place)]));
+  return starts.find((start) => key.compare(start) < 0) as Buffer;
 }
 
 /** Returns the queue that owns this time stream, or null. Every queue that has had a job has such a stream. */

@@ -7,6 +7,7 @@ import { REQUEST_NAMES, toText } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
 import type { Stm } from "../recipes/stm-attempt.js";
 import type { Schema } from "../model/schema.js";
+import { JOB_DEFAULTS } from "./adding.js";
 import { PRIORITIES } from "./extras.js";
 import type { Priority } from "./extras.js";
 import type { JobState } from "./observation/job-info.js";
@@ -29,9 +30,11 @@ export interface JobOptions {
   readonly priority?: Priority | undefined;
   /** The time for which the finished job and its result are kept. By default a finished job is removed. */
   readonly keepMs?: number | undefined;
+  /** The id also counts as taken while a result is kept under it. It needs `id` and `keepMs`. Defaults to false. */
+  readonly once?: boolean | undefined;
 }
 
-export interface ScheduleOptions<Data = unknown> extends Omit<JobOptions, "id" | "delayMs"> {
+export interface ScheduleOptions<Data = unknown> extends Omit<JobOptions, "id" | "delayMs" | "once"> {
   /** Five fields, or six with the seconds in front. */
   readonly cron: string;
   /** An IANA name such as "Europe/Oslo". Defaults to "UTC". */
@@ -91,6 +94,8 @@ export interface WorkerOptions {
   readonly timeLimitMs?: number | undefined;
   /** All workers that give this rate together begin at most `max` attempts in each window of `perMs`. */
   readonly rate?: Rate | undefined;
+  /** An abort closes the worker, as `close()` does. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 export interface Rate {
@@ -104,7 +109,7 @@ export interface WorkerCloseOptions {
 }
 
 const JOB_AND_SCHEDULE_NAMES = { attempts: true, backoffMs: true, priority: true, keepMs: true } as const;
-const JOB_NAMES: NamesOf<JobOptions> = { id: true, delayMs: true, ...JOB_AND_SCHEDULE_NAMES };
+const JOB_NAMES: NamesOf<JobOptions> = { id: true, once: true, delayMs: true, ...JOB_AND_SCHEDULE_NAMES };
 const TIME_LIMIT =
   'a job\'s time limit is "timeLimitMs" of work(), whereas "timeoutMs" limits only a request';
 const TIME_HINTS = new Map(["timeout", "timeLimitMs"].map((name) => [name, TIME_LIMIT]));
@@ -120,7 +125,7 @@ export const ADD_OPTIONS = new OptionNames<JobOptions & RequestOptions>(
   OF_JOBS,
 );
 export const WORKER_OPTIONS = new OptionNames<WorkerOptions>(
-  { concurrency: true, ttlSeconds: true, onError: true, timeLimitMs: true, rate: true },
+  { concurrency: true, ttlSeconds: true, onError: true, timeLimitMs: true, rate: true, signal: true },
   OF_WORKERS,
 );
 export const SCHEDULE_OPTIONS = new OptionNames<ScheduleOptions & RequestOptions>({
@@ -136,6 +141,7 @@ export const LIST_OPTIONS = new OptionNames<JobListOptions>({ state: true, ...RE
 /** A shorter window would be over before its permits arrive. */
 const WINDOW_MS_MIN = 100;
 const NAME_BYTES_MAX = 256;
+const ATTEMPTS_MAX = 1_000_000;
 
 /** Checks a queue's name or a job's id. Both become parts of keys and are printed in lists. */
 export function toName(what: string, given: string): string {
@@ -179,6 +185,20 @@ export function toPriority(value: Priority): Priority | undefined {
 /** Returns undefined if the finished job is not kept. */
 export function toKeepMs(value: number): number | undefined {
   return toDuration("keepMs", value) || undefined;
+}
+
+/** Returns undefined for the default, which is not stored. */
+export function toOnce({ id, keepMs, once }: JobOptions): true | undefined {
+  if (!toChoice("once", once ?? false, [true, false])) return undefined;
+  if (id !== undefined && toKeepMs(keepMs ?? 0) !== undefined) return true;
+  throw invalid("once needs an id, and a keepMs for which that id stays taken");
+}
+
+export function toRetries({ attempts, backoffMs }: JobOptions): typeof JOB_DEFAULTS {
+  return {
+    attempts: toAmount("attempts", attempts ?? JOB_DEFAULTS.attempts, ATTEMPTS_MAX),
+    backoffMs: toDuration("backoffMs", backoffMs ?? JOB_DEFAULTS.backoffMs),
+  };
 }
 
 /** Returns the same rate as a whole number of attempts in a window that is long enough. */

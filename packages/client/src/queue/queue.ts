@@ -7,7 +7,7 @@ import { requestOptionsOf } from "../recipes/recipe-client.js";
 import type { StreamContext } from "../reading/stream-context.js";
 import { encodeJson, toSchema } from "../model/schema.js";
 import type { Schema } from "../model/schema.js";
-import { JOB_DEFAULTS, fitsEntry, jobOperation } from "./adding.js";
+import { NOT_ATTEMPTED, fitsEntry, jobOperation } from "./adding.js";
 import type { NewJob } from "./adding.js";
 import {
   deleteKey,
@@ -33,13 +33,14 @@ import { encodeJob } from "./layout.js";
 import { nameInLine } from "./lines.js";
 import { ADD_OPTIONS, JOB_OPTIONS, LIST_OPTIONS, QUEUE_OPTIONS, SCHEDULE_OPTIONS } from "./queue-options.js";
 import {
-  toAmount,
   toChoice,
   toDuration,
   toKeepMs,
   toName,
+  toOnce,
   toPriority,
   toQueueName,
+  toRetries,
 } from "./queue-options.js";
 import type {
   JobHandler,
@@ -53,8 +54,6 @@ import { declareSchedule, doubtAbout, listSchedules } from "./schedules/schedule
 import type { Schedule } from "./schedules/schedules.js";
 import { waitForJob } from "./waiting.js";
 import { Worker } from "./worker/worker.js";
-
-const ATTEMPTS_MAX = 1_000_000;
 
 function isJobOperation(data: unknown): boolean {
   return typeof data === "object" && data !== null && "nested" in data && "asText" in data && "op" in data;
@@ -83,7 +82,8 @@ export class Queue<Input = unknown, Output = Input> {
   }
 
   /**
-   * Adds a job. `added` is false if the queue already has a job with that id, whether waiting, active or dead.
+   * Adds a job. `added` is false if the queue already has a job with that id, whether waiting, active or dead,
+   * or with `once`, if it keeps a result under that id.
    * @throws {RaftKvError} INVALID_VALUE, and the errors of `put`.
    */
   async add(
@@ -102,7 +102,7 @@ export class Queue<Input = unknown, Output = Input> {
     // enough. An `earliestMs` of 0 means that there is no reading yet.
     if (job.delayMs > 0 || this.#context.clock.earliestMs === 0)
       await refreshWithin(this.#context.clock, request);
-    else this.#refreshSoon();
+    else this.#context.clock.refreshSoon();
     const { client, clock, layout } = this.#context;
     const id = clock.nameAfter(job.delayMs);
     const isPlain = job.id === null && nameInLine(id, job.extras) === id;
@@ -124,7 +124,7 @@ export class Queue<Input = unknown, Output = Input> {
   job(data: Input, options: JobOptions = NO_OPTIONS): JobOperation {
     JOB_OPTIONS.check("job", options, options === data ? data : undefined);
     const operation = jobOperation(this.#context, this.#newJob(data, options));
-    this.#refreshSoon();
+    this.#context.clock.refreshSoon();
     return operation;
   }
 
@@ -138,7 +138,7 @@ export class Queue<Input = unknown, Output = Input> {
     REQUEST_OPTIONS.check("counts", options);
     const request = requestOptionsOf(options);
     const nowMs = await timeOf(this.#context, request);
-    return countJobs(this.#context, await Claims.read(this.#context, request), nowMs, request);
+    return (await countJobs(this.#context, await Claims.read(this.#context, request), nowMs, request)).counts;
   }
 
   /** Returns the counts, the age of the oldest waiting job, the pause and the workers, at one revision. Fails like `get`. */
@@ -157,7 +157,8 @@ export class Queue<Input = unknown, Output = Input> {
   /**
    * Waits until a job is done or dead, and returns it. Returns null if the job is removed or unknown (C34).
    * `timeoutMs` limits the whole wait, which otherwise outlasts every outage. The job goes on either way.
-   * @throws {RaftKvError} INVALID_ARGUMENT if the job is unfinished and has no `keepMs`, or TIMEOUT.
+   * @throws {RaftKvError} INVALID_ARGUMENT if the job is unfinished and has no `keepMs`, INVALID_VALUE if its result
+   * could not be stored, or TIMEOUT.
    */
   async wait(id: string, options: RequestOptions = NO_OPTIONS): Promise<JobInfo | null> {
     return waitForJob(this.#context, toName("job's id", id), checkedRequestOptions("wait", options));
@@ -202,7 +203,10 @@ export class Queue<Input = unknown, Output = Input> {
     return promoteJob(this.#context, toName("job's id", id), checkedRequestOptions("promote", options));
   }
 
-  /** Removes a job in any state. Returns false if there is none. An active job's writes are discarded. */
+  /**
+   * Removes a job in any state. Returns false if there is none. An active job's writes are discarded.
+   * @throws {RaftKvError} INVALID_ARGUMENT for a key of an ordered queue, and the errors of `put`.
+   */
   async remove(id: string, options: RequestOptions = NO_OPTIONS): Promise<boolean> {
     REQUEST_OPTIONS.check("remove", options);
     return removeJob(this.#context, toName("job's id", id), requestOptionsOf(options));
@@ -262,16 +266,11 @@ export class Queue<Input = unknown, Output = Input> {
     yield* listSchedules(this.#context, checkedRequestOptions("schedules", options));
   }
 
-  /** Reads the cluster's time in the background. That only improves the order of later jobs, so errors are ignored. */
-  #refreshSoon(): void {
-    const { clock } = this.#context;
-    if (!clock.isFresh) clock.refresh().catch(() => {});
-  }
-
   #newJob(data: Input, options: JobOptions): NewJob {
     return this.#checkedJob(data, options, {
       priority: toPriority(options.priority ?? "normal"),
       keepMs: toKeepMs(options.keepMs ?? 0),
+      once: toOnce(options),
       trace: currentTrace(this.name),
     });
   }
@@ -281,11 +280,8 @@ export class Queue<Input = unknown, Output = Input> {
       id: options.id === undefined ? null : toName("job's id", options.id),
       data: Buffer.from(encodeJson(data, this.#schema)),
       delayMs: toDuration("delayMs", options.delayMs ?? 0),
-      attempts: toAmount("attempts", options.attempts ?? JOB_DEFAULTS.attempts, ATTEMPTS_MAX),
-      backoffMs: toDuration("backoffMs", options.backoffMs ?? JOB_DEFAULTS.backoffMs),
-      failed: 0,
-      error: null,
-      diedAtMs: null,
+      ...toRetries(options),
+      ...NOT_ATTEMPTED,
       extras: isEmpty(extras) ? undefined : extras,
     };
   }

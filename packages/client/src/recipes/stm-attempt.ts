@@ -8,7 +8,8 @@ import { invalid } from "../base/invalid.js";
 import { toBytes } from "../base/bytes.js";
 import type { Bytes, KindOf } from "../base/bytes.js";
 import type { RecipeClient } from "./recipe-client.js";
-import { withAll } from "../model/txn.js";
+import { toOperation, txn, withAll } from "../model/txn.js";
+import type { TxnResult } from "../model/txn.js";
 import { KeyValue } from "../model/key-value.js";
 import type { Lease } from "../model/lease.js";
 import { append, compare, del, get, increment, put, toLeaseId } from "../model/operations.js";
@@ -62,6 +63,30 @@ export type AttemptBody<Result> = (tx: Attempt) => Promise<Result> | Result;
 
 export type QuotaListener = (refusal: RaftKvError) => void;
 
+/**
+ * Writes all the things of one kind that a body has left for the commit (see `Attempt.atCommit`). `tries` counts the
+ * earlier calls. It may resolve with false, to be called again without a commit.
+ */
+export type LateWriter<Thing> = (
+  tx: Attempt,
+  things: readonly Thing[],
+  call: { readonly tries: number; readonly options: RequestOptions },
+) => Promise<boolean>;
+
+/** What a commit writes, and on which conditions. */
+export interface Changes {
+  /** The body must run again if one of these fails. */
+  readonly compares: readonly Compare[];
+  /** Only the late writes must be worked out again if one of these fails. See `guarded`. */
+  readonly guards: readonly Compare[];
+  readonly operations: readonly Operation[];
+  /** Returns the keys of all reads and writes, as `Attempt.keys` does. */
+  keys(): Map<string, boolean>;
+}
+
+/** How a commit has ended. Nothing is written after a "conflict" of its compares, or if its guards are "outdated". */
+export type Commitment = "committed" | "conflict" | "outdated";
+
 type Snapshot = Promise<{ readonly revision: number }>;
 
 /** The number of times that a read may be retried at a newer revision because its revision was compacted. */
@@ -74,8 +99,11 @@ const SNAPSHOT_ADVANCES_MAX = 3;
 export class Attempt implements Stm {
   /** The prefix of the client's namespace, as Latin-1. */
   readonly namespace: string;
-  /** The number of calls that have read and have yet to write, as an ordered queue's `add` does. */
-  unfinishedCalls = 0;
+  /** The prefixed names of what the late writes contend for, in the format of `keys`. */
+  readonly lateNames = new Map<string, boolean>();
+  /** The revision that the commit has made, or 0. */
+  revision = 0;
+  readonly #lateThings = new Map<LateWriter<never>, unknown[]>();
   readonly #client: RecipeClient;
   readonly #options: () => RequestOptions;
   readonly #onQuota: QuotaListener | undefined;
@@ -119,8 +147,6 @@ export class Attempt implements Stm {
       result = await body(this);
       refuseGenerator("what the function returns", result);
       if (this.#readFailure !== null) throw this.#readFailure;
-      if (this.unfinishedCalls > 0)
-        throw invalid("the transaction has ended before an add(): await that call");
     } catch (error) {
       // A read failed because the snapshot was compacted and could not advance. Run the body again at a newer revision.
       if (isCompacted(this.#readFailure)) return null;
@@ -133,6 +159,11 @@ export class Attempt implements Stm {
 
   get reads(): ReadonlyMap<string, KeyValue | null> {
     return this.#reads;
+  }
+
+  /** Whether the commit depends on what the body has read. */
+  get mayConflict(): boolean {
+    return this.#reads.size > 0 && (this.lateNames.size > 0 || this.changes(null).operations.length > 0);
   }
 
   /** Returns whether `error` came from a read rather than from the body's own code. */
@@ -212,17 +243,49 @@ export class Attempt implements Stm {
     if (!this.#jobs.has(name)) this.#jobs.set(name, job);
   }
 
-  /** Returns the writes and their conditions. All reads came from one revision, so without writes nothing is checked. */
-  changes(): { readonly compares: readonly Compare[]; readonly operations: readonly Operation[] } {
-    const operations = [...this.#writes.values(), ...this.#appends, ...this.#jobs.values()];
-    return { compares: operations.length === 0 ? [] : this.#readConditions(), operations };
+  /**
+   * Leaves a thing for `write`, whose reads are no concern of the body, such as the number of a queue's next item. These
+   * "late writes" are worked out at the commit. If their reads are outdated, only they and the commit are repeated.
+   * @param name what the thing contends for. A client's commits with the same name take turns.
+   */
+  atCommit<Thing>(write: LateWriter<Thing>, thing: Thing, name: string): void {
+    this.#refuseIfOver();
+    if (!this.#lateThings.get(write)?.push(thing)) this.#lateThings.set(write, [thing]);
+    this.lateNames.set(this.namespace + name, true);
   }
 
-  /** Resolves with false, having written nothing, if a key that was read has changed. */
-  async commit(options: RequestOptions): Promise<boolean> {
-    const { compares, operations } = this.changes();
-    if (operations.length === 0) return true;
-    return (await withAll(this.#client.txn(), compares, operations).commit(options)).succeeded;
+  /** Works out the late writes in an attempt of their own. Resolves with null if that must be repeated. */
+  async runLate(tries: number): Promise<Attempt | null> {
+    const late = new Attempt(this.#client, this.namespace, this.#options, this.#onQuota);
+    for (const [write, things] of this.#lateThings) {
+      const isReady = write(late, things as never[], { tries, options: this.#options() });
+      if (!(await isReady.catch((error: unknown) => (isCompacted(error) ? false : Promise.reject(error)))))
+        return null;
+    }
+    return late;
+  }
+
+  /** Returns the writes and their conditions. All reads came from one revision, so without writes nothing is checked. */
+  changes(late: Attempt | null): Changes {
+    const attempts = late === null ? [this] : [this, late];
+    const operations = attempts.flatMap((one) => [
+      ...one.#writes.values(),
+      ...one.#appends,
+      ...one.#jobs.values(),
+    ]);
+    return {
+      compares: operations.length === 0 ? [] : this.#readConditions(),
+      guards: late === null ? [] : late.#readConditions(),
+      operations,
+      keys: () => (late === null ? this.keys("") : new Map([...this.keys(""), ...late.keys("")])),
+    };
+  }
+
+  async commit({ compares, guards, operations }: Changes, options: RequestOptions): Promise<Commitment> {
+    if (operations.length === 0) return "committed";
+    const result = await withAll(this.#client.txn(), compares, guarded(guards, operations)).commit(options);
+    this.revision = result.revision;
+    return commitmentOf(guards, result);
   }
 
   #readConditions(): Compare[] {
@@ -302,6 +365,19 @@ export class Attempt implements Stm {
     const message = "the transaction has ended: its body must await every call that it makes";
     throw invalid(message);
   }
+}
+
+/** Nests the writes in a transaction of their own, whose result tells failed guards from a conflict. */
+export function guarded(guards: readonly Compare[], writes: readonly Operation[]): readonly Operation[] {
+  return guards.length === 0 ? writes : [toOperation(withAll(txn(), guards, writes))];
+}
+
+export function commitmentOf(
+  guards: readonly Compare[],
+  { results: [first], succeeded }: Pick<TxnResult, "results" | "succeeded">,
+): Commitment {
+  if (!succeeded) return "conflict";
+  return guards.length > 0 && first?.kind === "txn" && !first.succeeded ? "outdated" : "committed";
 }
 
 function isCompacted(error: unknown): error is RaftKvError {

@@ -10,7 +10,7 @@ import { whenAborted } from "../base/when-aborted.js";
 import type { KeyTurns, Turn } from "./key-turns.js";
 import type { RecipeClient } from "./recipe-client.js";
 import { Attempt } from "./stm-attempt.js";
-import type { AttemptBody, QuotaListener } from "./stm-attempt.js";
+import type { AttemptBody, Changes, QuotaListener } from "./stm-attempt.js";
 
 /** Each read gets at least this timeout, so that a run that has passed the deadline can still finish. */
 const READ_MS_MIN = 100;
@@ -61,7 +61,15 @@ interface TransactOptions {
    * not run again merely to let other transactions go first (C21). If the run should give way, `giveWay` is set, and
    * the function can call it to wait for the run's turn before it commits.
    */
-  readonly commit?: (attempt: Attempt, result: unknown, giveWay: (() => Deferral) | null) => Promise<boolean>;
+  readonly commit?: (run: FinishedRun) => Promise<boolean>;
+}
+
+export interface FinishedRun {
+  readonly attempt: Attempt;
+  readonly result: unknown;
+  readonly giveWay: (() => Deferral) | null;
+  /** Calls `send` with the run's changes, and again for as long as it finds the late writes outdated. */
+  readonly commitWith: <Ending>(send: (changes: Changes) => Promise<Ending | "outdated">) => Promise<Ending>;
 }
 
 /** The wait of a finished run for its turn to commit. */
@@ -189,11 +197,40 @@ class RetryLoop {
     const { prefix, requestTimeoutMs, turns } = this.#context;
     if (this.#turn !== null) turns.noteReads(prefix, attempt.reads);
     const givesWay = this.#isOutOfTurn(attempt) || this.#wouldOvertakeUrgent(attempt);
+    const commitWith: FinishedRun["commitWith"] = (send) => this.#commitWith(attempt, send);
     if (this.#customCommit !== undefined)
-      return this.#customCommit(attempt, result, givesWay ? () => this.#defer(attempt) : null);
+      return this.#customCommit({
+        attempt,
+        result,
+        commitWith,
+        giveWay: givesWay ? () => this.#defer(attempt) : null,
+      });
     if (givesWay) return false;
     const overdueMs = Math.max(COMMIT_MS_MIN, OVERDUE_FACTOR * this.#runMs);
-    return attempt.commit(this.#requestOptions(Math.min(overdueMs, requestTimeoutMs)));
+    const options = () => this.#requestOptions(Math.min(overdueMs, requestTimeoutMs));
+    return (await commitWith((changes) => attempt.commit(changes, options()))) === "committed";
+  }
+
+  /** Late writes have a turn of their own, which lasts only for the commit, and so never waits for another turn. */
+  async #commitWith<Ending>(attempt: Attempt, send: (changes: Changes) => Promise<Ending | "outdated">) {
+    // Without late writes there is nothing that could be outdated.
+    if (attempt.lateNames.size === 0) return send(attempt.changes(null)) as Promise<Ending>;
+    const { turns } = this.#context;
+    const endMs = performance.now() + Math.max(this.#leftMs, this.#requestMsMin);
+    const turn = turns.join(attempt.lateNames);
+    try {
+      if (turn.blockedIn > 0) await this.#wait(endMs - performance.now(), turn);
+      for (let tries = 0; turn.blockedIn === 0; tries += 1) {
+        const late = await attempt.runLate(tries);
+        const ending = late === null ? "outdated" : await send(attempt.changes(late));
+        if (ending !== "outdated") return ending;
+        if (performance.now() >= endMs) break;
+      }
+    } finally {
+      turns.leave(turn);
+    }
+    const message = `other adds to the same key came first for ${this.#timeoutMs} ms: nothing was written`;
+    throw new LostTransactionError("TIMEOUT", message);
   }
 
   /**

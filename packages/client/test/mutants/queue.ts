@@ -29,15 +29,18 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   ]),
   ofWaits("C34", "an earlier result answers", ["result.modRevision <= unfinishedAt", "false"]),
   ofWaits("C34", "a compacted revision is read for ever", ['error.code === "COMPACTED"', "false"]),
-  ofWaits("C34", "a job without keepMs is awaited", [".extras?.keepMs !== undefined", " !== undefined"]),
-  ofKeys("worker/held-key")("C35", "a busy key takes no turns", [" && this.#keptCount + 1 < TURN.items", ""]),
+  ofWaits("C34", "a job without keepMs is awaited", ["keepMs !== undefined", "keepMs !== 0"]),
+  ofKeys("worker/held-key")("C35", "a busy key takes no turns", [
+    " && this.#turn.count + 1 < TURN.items",
+    "",
+  ]),
   ofKeys("worker/held-key")("C35", "an item inherits failures", [
-    "isFresh && this.#number",
-    "(isFresh || true) && this.#number",
+    "return isFresh &&",
+    "return (isFresh || true) &&",
   ]),
   ofKeys("worker/held-key")("C35", "a deleted item commits", [
-    ", compare(place).modRevision.equals(item?.modRevision ?? 0)]",
-    "]",
+    "compare(folder.item(number)).modRevision.equals(kv?.modRevision ?? 0),",
+    "",
   ]),
   ofKeys("worker/held-key")("F19", "a busy key gets no leeway in a full prefix", [".catch(unlessQuota)", ""]),
   ofKeys("worker/job-run")("C35", "a run without an item uses a permit", [" && !this.#job.isEmpty", ""]),
@@ -45,9 +48,9 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     "return this.#latest.entryGone();",
     "return;",
   ]),
-  ofKeys("ordered-queue")("C35", "an item is skipped twice", [
-    "[unlessChanged(dead, writes)]",
-    "[unlessChanged({ ...dead, key: 'none', modRevision: 0 } as never, writes)]",
+  ofKeys("ordered/drops")("C35", "an item is skipped twice", [
+    "[isSameJob, isSameHead]",
+    "[isSameJob, isSameHead].slice(2)",
   ]),
   ofOrder("worker/backlog")("C17", "a lower line is served while a higher one is unread", [
     "if (line.hasUnreadDue(nowMs)) break;",
@@ -117,7 +120,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     "return this.#deferral?.end();",
     "return;",
   ]),
-  ofRuns("changes")("C21", "a removed job is shown as done", ["dead + id, result + id", "dead + id, result"]),
+  ofRuns("changes")("C21", "a removed job is shown as done", ["name), del(layout.result + id)]", "name)]"]),
   ofSchedules("schedules/schedules")("C19", "a change lets a schedule overlap itself", [
     "lastId: oldSchedule?.lastId",
     "lastId: undefined",

@@ -27,10 +27,11 @@ const stored = (id: string | null) => ({
 });
 /** Builds the answer to a transaction of gets, with null for a missing key. */
 const finding = (...kvs: (object | null)[]) => ({ results: kvs.map((kv) => ({ kind: "get", kv })) });
-// `removeJob` first gets three keys: the pointer from the id to the entry, the entry that is named like the id, and the
-// finished job's result.
-const findingEntry = (entry: object) => finding(null, entry, null);
-const findingResult = (result: object) => finding(null, null, result);
+// `removeJob` first gets four keys: the pointer from the id to the entry, the entry that is named like the id, the tail
+// of an ordered queue's key, and the finished job's result.
+const findingEntry = (entry: object) => finding(null, entry, null, null);
+const findingResult = (result: object) => finding(null, null, null, result);
+const nested = (succeeded: boolean) => ({ results: [{ kind: "txn", succeeded }] });
 
 /** Returns a queue whose transactions and range reads get the answers in turn. One more request fails the test. */
 function answering(...answers: object[]): QueueContext {
@@ -38,6 +39,7 @@ function answering(...answers: object[]): QueueContext {
   const txn = { if: (): object => txn, then: () => ({ commit: next }) };
   return standIn({
     layout: new Layout("q"),
+    limits: () => DEFAULT_LIMITS,
     clock: { isFresh: true, latestMs: NOW_MS, nameAfter: String },
     client: { txn: () => txn, get: async () => null, getRange: next },
   });
@@ -47,15 +49,14 @@ describe("retryJob, removeJob, promoteJob and pageOf", () => {
   it("count a retry only if the dead job was still there", async () => {
     for (const succeeded of [true, false]) {
       const deadJob = { entries: [stored("id")] };
-      const retryAnswer = { results: [{ kind: "txn", succeeded }] };
       const noDeadJobOnSecondLook = { entries: [] };
-      const queue = answering(deadJob, retryAnswer, noDeadJobOnSecondLook);
+      const queue = answering(deadJob, nested(succeeded), noDeadJobOnSecondLook, nested(false));
       expect(await retryJob(queue, "id", {})).to.equal(succeeded);
     }
   });
 
   it("remove a job by its entry's name only if it has no other id", async () => {
-    const withoutId = answering(findingEntry(stored(null)), { succeeded: true });
+    const withoutId = answering(findingEntry(stored(null)), nested(true));
     expect(await removeJob(withoutId, "entry", {})).to.equal(true);
     const withId = answering(findingEntry(stored("id")));
     expect(await removeJob(withId, "entry", {})).to.equal(false);
@@ -63,7 +64,7 @@ describe("retryJob, removeJob, promoteJob and pageOf", () => {
 
   it("count a removal only if the job or its result was still there", async () => {
     const nothingOnSecondLook = finding();
-    const jobVanishes = answering(findingEntry(stored(null)), { succeeded: false }, nothingOnSecondLook);
+    const jobVanishes = answering(findingEntry(stored(null)), nested(false), nothingOnSecondLook);
     expect(await removeJob(jobVanishes, "entry", {})).to.equal(false);
 
     for (const deleted of [0, 1]) {
@@ -82,12 +83,12 @@ describe("retryJob, removeJob, promoteJob and pageOf", () => {
   });
 
   it("take as many jobs at once as fit a transaction, from 1 to 128", () => {
-    // Each job counts as 8 operations.
+    // Each job counts as 9 operations.
     const jobsAtOnce = (operationsInTxn: number) =>
       pageOf({ limits: () => ({ ...DEFAULT_LIMITS, operationsInTxn }) });
     expect(jobsAtOnce(7)).to.equal(1);
-    expect(jobsAtOnce(3 * 8 - 1)).to.equal(2);
-    expect(jobsAtOnce(3 * 8)).to.equal(3);
+    expect(jobsAtOnce(3 * 9 - 1)).to.equal(2);
+    expect(jobsAtOnce(3 * 9)).to.equal(3);
     expect(jobsAtOnce(10_000)).to.equal(128);
   });
 });

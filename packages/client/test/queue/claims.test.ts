@@ -106,7 +106,7 @@ describe("readVersions", () => {
     for (const name of ["rewritten", "unchanged"])
       versions.push(`${name} ${(await client.put(LAYOUT.due + name, "")).revision}`);
     await client.put(`${LAYOUT.due}rewritten`, "");
-    const entries = await readVersions({ client, layout: LAYOUT }, versions, {});
+    const entries = await readVersions({ client, layout: LAYOUT, stm: { prefix: "" } }, versions, {});
     expect(entries.map(({ version }) => version)).to.deep.equal(versions.slice(2));
   });
 });

@@ -1,19 +1,9 @@
 import { PermanentError } from "@raftkv/client";
-import type { Client, OrderedQueue } from "@raftkv/client";
 import { until } from "@raftkv/kit";
 import { pause } from "@raftkv/kit/sim";
 import { expect } from "chai";
 import { LONG, QUIET, abortOf, all, codeOf, onOneNode, reaches } from "./scene.js";
-
-const ITEMS = "queues/jobs/ordered/";
-const upTo = (count: number): number[] => Array.from({ length: count }, (_, at) => at + 1);
-
-async function filled(client: Client, counts: Record<string, number>): Promise<OrderedQueue<number>> {
-  const queue = client.orderedQueue<number>("jobs", { attempts: 2, backoffMs: 10 });
-  for (const [key, count] of Object.entries(counts))
-    for (const item of upTo(count)) await queue.add(key, item);
-  return queue;
-}
+import { ITEMS, filled, upTo } from "./ordered/scene.js";
 
 describe("an OrderedQueue (C35)", () => {
   it(
@@ -71,7 +61,7 @@ describe("an OrderedQueue (C35)", () => {
       let runs = 0;
       queue.work(() => void (runs += 1), { rate: { max: 10, perMs: 3_000 * 86_400_000 } });
       for (const item of upTo(12)) await pause(1_000).then(() => queue.add("a", item));
-      await reaches(jobs, { waiting: 1 });
+      await reaches(jobs, { waiting: 2 });
       expect(runs).to.equal(10);
     }),
   );
@@ -112,7 +102,7 @@ describe("an OrderedQueue (C35)", () => {
         if (key !== "b" && data !== 2) throw new PermanentError(`no ${data}`);
         done.push(key + data);
       }, QUIET);
-      await reaches(jobs, { dead: 1 });
+      await reaches(jobs, { dead: 1, waiting: 2 });
       const [backlog, ...others] = await all(queue.keys());
       expect(others).to.deep.equal([]);
       expect(backlog).to.include({ key: "a/é", items: 3, state: "dead", data: 1, error: "no 1" });
@@ -121,8 +111,6 @@ describe("an OrderedQueue (C35)", () => {
       expect(skips).to.have.deep.members([{ id, data: 1 }, null]);
       await reaches(jobs, { dead: 1 });
       expect(await queue.skip("a/é", { id })).to.equal(null);
-      await jobs.purge("dead");
-      expect(await queue.get("a/é")).to.include({ state: "stopped", items: 1, data: 3 });
       expect([await queue.retry("a/é"), await queue.retry("b")]).to.deep.equal([true, false]);
       await reaches(jobs, { dead: 1 });
       expect(await queue.skip("a/é")).to.include({ data: 3 });

@@ -37,7 +37,7 @@ describe("the retries of client.stm", () => {
     // conflicted repeatedly, claims every key, and reveal whether the commit was asked to give way to it.
     const outcomeAfter = (tookMs: number): Promise<unknown> => {
       const turns = Object.assign(new KeyTurns(), { isClaimed: () => true });
-      const commit = (_tx: unknown, _result: unknown, giveWay: unknown) =>
+      const commit = ({ giveWay }: { giveWay: unknown }) =>
         giveWay === null ? Promise.resolve(true) : Promise.reject("gives way");
       const options = { ...OPTIONS, signal: null, commit };
       return transact(

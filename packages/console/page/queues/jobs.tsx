@@ -1,7 +1,7 @@
 // The jobs of one state, and a single job with all that is stored about it.
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import { toLossyText } from "../parts/bytes.js";
+import { fromText, toLossyText } from "../parts/bytes.js";
 import { call, useCall } from "../parts/calls.js";
 import type { CallError, Result, useAction } from "../parts/calls.js";
 import { change } from "../parts/change.js";
@@ -9,7 +9,7 @@ import { counted, duration, time } from "../parts/format.js";
 import { Await, Confirm, Empty, Pager } from "../parts/notices.js";
 import { go, hrefOf } from "../parts/route.js";
 import { Escaped, Text, Value } from "../parts/text.js";
-import { AddJob, ChangeAll, VERBS } from "./questions.js";
+import { AddJob, ChangeAll, DropItems, VERBS } from "./questions.js";
 import type { Action } from "./questions.js";
 import { POLLING } from "./states.js";
 import type { QueueAddress, State, Status } from "./states.js";
@@ -37,6 +37,8 @@ const NONE: Readonly<Record<State, string>> = {
   dead: "No job has used up its attempts.",
   done: "No finished job is kept. A job is kept only if it was added with keepMs.",
 };
+const BEHIND =
+  "The waiting items are behind the first items of their keys, which are running, delayed or dead.";
 /** The action that lets a job in this state run. */
 const STARTS: Partial<Record<State, Action>> = { dead: "retry", delayed: "promote" };
 
@@ -52,18 +54,21 @@ export function JobList({
   const onChange = (): void => (loaded.reload(), shared.onChange());
   const start = STARTS[state];
   const here = { ...queue, state };
+  const hasKeys = status.ordered === true && state !== "done";
+  const none = hasKeys && state === "waiting" && status.waiting > 0 ? BEHIND : NONE[state];
+  const actions = [...(start === undefined ? [] : [start]), ...(hasKeys ? [] : ["remove" as const])];
   return (
     <>
       <Await of={loaded}>
         {({ jobs, next, nowMs, revision }) => (
           <>
             {jobs.length === 0 && next === null && (
-              <Empty>{after === "" ? NONE[state] : "There are no more jobs."}</Empty>
+              <Empty>{after === "" ? none : "There are no more jobs."}</Empty>
             )}
-            {jobs.length > 0 && mayWrite && state !== "active" && (
+            {jobs.length > 0 && mayWrite && state !== "active" && actions.length > 0 && (
               <div class="bar">
                 <span class="grow" />
-                {[...(start === undefined ? [] : [start]), "remove" as const].map((action) => (
+                {actions.map((action) => (
                   <button key={action} onClick={() => ask({ action, status })}>
                     {VERBS[action].all}…
                   </button>
@@ -119,7 +124,9 @@ export function OneJob({ id, ...shared }: Shared & { id: string }) {
           </JobRow>
           <div class="bar">
             <h3 class="grow">Data</h3>
-            {mayWrite && job.data !== null && <button onClick={() => copy(job)}>Edit as a new job…</button>}
+            {mayWrite && job.data !== null && job.key === undefined && (
+              <button onClick={() => copy(job)}>Edit as a new job…</button>
+            )}
           </div>
           {job.data === null ? <Empty>The data is not stored.</Empty> : <Value bytes={job.data.bytes} />}
           {job.result !== null && (
@@ -152,7 +159,10 @@ function JobRow({
   starting: { isBusy, run },
 }: Shared & { job: Job; seen: Seen; children: ComponentChildren }) {
   const [removed, setRemoved] = useState<(Seen & { state: State }) | null>(null);
-  const { id, priority, state } = job;
+  const [dropped, drop] = useState<{ job: Job; isSkip: boolean } | null>(null);
+  const { id, items, key, priority, state } = job;
+  // An unfinished item that was found by its own id is changed in the row of its key.
+  const isItem = key !== undefined && items === undefined && state !== "done";
   const act = (action: Action, shown: Seen & { state: State }) => {
     const isMade = () =>
       call("job", { ...queue, id }).then(
@@ -171,6 +181,12 @@ function JobRow({
           <a href={hrefOf("queues", { ...queue, job: id })}>
             <Text bytes={id} />
           </a>{" "}
+          {items !== undefined && <span class="badge">{counted(items, "item")}</span>}
+          {key !== undefined && items === undefined && (
+            <a class="badge" href={hrefOf("queues", { ...queue, job: fromText(key) })}>
+              key <Escaped text={key} />
+            </a>
+          )}
           {priority !== "normal" && (
             <span class={priority === "high" ? "badge warn" : "badge"}>{priority} priority</span>
           )}
@@ -180,13 +196,13 @@ function JobRow({
         </p>
         <Progress of={job.progress} />
         {job.error !== null && (
-          <p class={state === "done" ? "muted" : "error"}>
+          <p class={state === "done" && !job.isResultLost ? "muted" : "error"}>
             <Escaped text={job.error} hasLines />
           </p>
         )}
         {children}
       </div>
-      {mayWrite && (
+      {mayWrite && !isItem && (
         <div class="actions">
           {start !== undefined && (
             <button
@@ -196,9 +212,19 @@ function JobRow({
               {VERBS[start].one}
             </button>
           )}
-          <button onClick={() => setRemoved({ ...seen, state })}>Remove…</button>
+          {items !== undefined && state === "dead" && (
+            <button onClick={() => drop({ job, isSkip: true })}>Skip…</button>
+          )}
+          <button
+            onClick={() =>
+              items === undefined ? setRemoved({ ...seen, state }) : drop({ job, isSkip: false })
+            }
+          >
+            Remove…
+          </button>
         </div>
       )}
+      {dropped !== null && <DropItems {...dropped} queue={queue} onClose={() => (drop(null), onChange())} />}
       {removed !== null && (
         <Confirm
           title={
@@ -245,7 +271,7 @@ function storyOf(job: Job, nowMs: number): string {
     waiting: `Waiting${age}, before ${attempt}`,
     active: `Running${age}${worker === null ? "" : ` on ${worker}`}, in ${attempt}`,
     delayed: `Due at ${time(dueAtMs ?? nowMs)}, for ${attempt}`,
-    dead: `Died after ${counted(failures, "attempt")}${at}`,
+    dead: failures === 0 ? "Stopped" : `Died after ${counted(failures, "attempt")}${at}`,
     done: `Done in ${attempt}${at}`,
   };
   const by = schedule === null ? "" : ` by "${schedule}"`;

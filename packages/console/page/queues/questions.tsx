@@ -1,9 +1,11 @@
-// The dialogs that add a job, and that change all jobs in one state.
+// The dialogs that add a job, that drop the items of a key, and that change all jobs in one state.
 import { useRef, useState } from "preact/hooks";
 import { fromText } from "../parts/bytes.js";
 import { CallError, call } from "../parts/calls.js";
+import type { Result } from "../parts/calls.js";
 import { counted, msOf, number } from "../parts/format.js";
 import { Confirm } from "../parts/notices.js";
+import { Text } from "../parts/text.js";
 import { countOf } from "./states.js";
 import type { QueueAddress, State, Status } from "./states.js";
 
@@ -67,6 +69,53 @@ export function ChangeAll({
           {number(changed)} of {countOf(status, state)} {done}
         </p>
       )}
+    </Confirm>
+  );
+}
+
+/** Skips the dead item of a key in an ordered queue, or removes all its items. `job` is the key as the user saw it. */
+export function DropItems({
+  isSkip,
+  job: { id, itemId, items = 0 },
+  onClose,
+  queue,
+}: {
+  queue: QueueAddress;
+  job: Result<"job">["job"];
+  isSkip: boolean;
+  onClose: () => void;
+}) {
+  const [removed, setRemoved] = useState(0);
+  const act = async (): Promise<void> => {
+    const given = { ...queue, id, itemId: isSkip ? fromText(itemId ?? "none") : "" };
+    for (let isLast = false; !isLast;) {
+      const step = await call("dropItems", given);
+      setRemoved((before) => before + step.dropped);
+      ({ isLast } = step);
+    }
+  };
+  const [verb, question, effect] = isSkip
+    ? ["Skip it", "Skip the dead item of ", "The item is dropped, and the key goes on with the next."]
+    : [
+        "Remove them",
+        `Remove all ${counted(items, "item")} of `,
+        "A running handler is told to stop. The items cannot be brought back.",
+      ];
+  return (
+    <Confirm
+      title={
+        <>
+          {question}
+          <Text bytes={id} />?
+        </>
+      }
+      verb={verb}
+      isDangerous
+      act={act}
+      onClose={onClose}
+    >
+      <p>{effect}</p>
+      {removed > 0 && <p role="status">{counted(removed, "item")} removed</p>}
     </Confirm>
   );
 }

@@ -95,7 +95,7 @@ function Overview({
   );
   const actions = mayWrite && (
     <>
-      <button onClick={() => setAdding(true)}>Add a job…</button>
+      {!status.data?.ordered && <button onClick={() => setAdding(true)}>Add a job…</button>}
       <button class={isPaused ? "primary" : undefined} disabled={isBusy} onClick={toggle}>
         {isPaused ? "Resume" : "Pause"}
       </button>

@@ -1,8 +1,9 @@
 // Recognizes the keys that queues and locks write for themselves.
+import { QUEUE_KEY } from "@raftkv/base";
 import type { Past, Version } from "@raftkv/store";
 
 export function isOfQueue({ key }: Version): boolean {
-  return /queues\/[^/]+\/v1\//.test(key);
+  return QUEUE_KEY.test(key);
 }
 
 /** Recognizes the key of a lock or election, which ends in the hex id of the lease that it was created with. */

@@ -61,6 +61,8 @@ const ALERTS: Record<string, readonly [Series, Series]> = {
   RaftkvBackupBehind: level("raftkv_backup_lag_seconds", 300, 5),
   RaftkvBackupAtRisk: flag("raftkv_backup_findings"),
   RaftkvBackupFailing: flag("raftkv_backup_failing"),
+  RaftkvQueueHasDeadJobs: flag('raftkv_queue_jobs{queue="mail",state="dead"}'),
+  RaftkvQueueBehind: level('raftkv_queue_oldest_waiting_seconds{queue="mail"}', 3_600, 60),
   RaftkvLimitNearlyReached: level('raftkv_limit_used_ratio{kind="leases"}', 0.9, 0.5),
 };
 

@@ -6,6 +6,7 @@ import { PATIENCE_MS, skipFor } from "@raftkv/kit";
 import { expect } from "chai";
 import { SETTINGS, environmentNameOf, formatHostPort, parseNodeOptions } from "@raftkv/node";
 import { parse } from "yaml";
+import { queueMetrics } from "@raftkv/client";
 import { ERRORS } from "@raftkv/protocol";
 import { EXIT } from "../../dist/base/errors.js";
 import { createMetrics } from "../../dist/metrics/metrics.js";
@@ -79,11 +80,13 @@ describe("contrib/prometheus", () => {
   const rules = (parse(contrib("prometheus/alerts.yaml")) as Rules).groups.flatMap((group) => group.rules);
 
   for (const { alert, expr } of rules) {
-    it(`${alert} uses only metrics and error codes that exist`, () => {
+    it(`${alert} uses only metrics and error codes that exist`, async () => {
+      const ofQueues = await queueMetrics([]);
       const { registry } = createMetrics(idleSource());
       for (const [, found = ""] of expr.matchAll(/\b((?:raftkv|nodejs)_\w+)/g)) {
         const name = found.replace(/_(?:bucket|sum|count)$/, "");
-        expect(registry.getSingleMetric(name), name).to.be.an("object");
+        if (!ofQueues.includes(`# TYPE ${name} `))
+          expect(registry.getSingleMetric(name), name).to.be.an("object");
       }
       expect(expr).to.match(/raftkv/);
       const codes = /code=~"([A-Z_|]+)"/.exec(expr)?.[1]?.split("|") ?? [];

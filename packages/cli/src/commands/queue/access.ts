@@ -1,6 +1,6 @@
 // Helpers that the `raftkv queue` commands share.
-import type { Client, Queue, RaftKvError } from "@raftkv/client";
-import { Layout, itemsPrefix, rootOf } from "@raftkv/client/internal/names";
+import type { Client, Queue } from "@raftkv/client";
+import { Layout, rootOf } from "@raftkv/client/internal/names";
 import { shellWord } from "@raftkv/node/visible-text";
 import type { Context } from "@raftkv/base/command";
 import { CliError, EXIT } from "@raftkv/base/command";
@@ -91,17 +91,15 @@ export async function whyEmpty(
 async function exists(client: Client, queue: Queue): Promise<boolean> {
   const layout = new Layout(queue.name);
   const { entries } = await client.getRange({ prefix: rootOf(layout) }, { limit: 1, keysOnly: true });
-  if (entries.length > 0 || (await hasItems(client, queue))) return true;
+  if (entries.length > 0 || (await isOrdered(client, queue))) return true;
   return (await client.stream(layout.time).info()) !== null;
 }
 
-/** Returns whether the queue is an ordered one with items. A user may be allowed to read only the keys of jobs. */
-export async function hasItems(client: Client, { name }: Queue): Promise<boolean> {
-  const page = client.getRange({ prefix: itemsPrefix(name) }, { limit: 1, keysOnly: true });
-  return page.then(
-    ({ entries }) => entries.length > 0,
-    (error: RaftKvError) => (error.code === "PERMISSION_DENIED" ? false : Promise.reject(error)),
-  );
+/** Returns whether the queue has items, or has had an ordered worker. */
+export async function isOrdered(client: Client, { name }: Queue): Promise<boolean> {
+  const { folders, ordered } = new Layout(name);
+  const { entries } = await client.getRange({ prefix: folders }, { limit: 1, keysOnly: true });
+  return entries.length > 0 || (await client.get(ordered)) !== null;
 }
 
 function noQueue({ name }: Queue): string {

@@ -11,12 +11,13 @@ import { parseLongDuration } from "../../input/duration.js";
 import { wholeNumber } from "../../input/numbers.js";
 import { readText } from "../../input/files/standard-input.js";
 import { sayDone } from "../../output/output.js";
+import { throttled } from "../../output/progress-lines.js";
 import {
   STATES,
   cellOf,
-  hasItems,
   hintAtPause,
   hinted,
+  isOrdered,
   jobNotFound,
   sayHint,
   whyEmpty,
@@ -41,7 +42,7 @@ export async function add(
   context: Context,
   argv: QueueArguments &
     Texts<"data" | "id" | "delay" | "attempts" | "backoff" | "keep"> &
-    Pick<JobOptions, "priority">,
+    Pick<JobOptions, "priority" | "once">,
 ): Promise<ExitCode> {
   const options = {
     id: argv.id === undefined ? undefined : nonEmptyText("--id", argv.id),
@@ -50,10 +51,13 @@ export async function add(
     backoffMs: argv.backoff === undefined ? undefined : parseLongDuration("--backoff", argv.backoff),
     priority: argv.priority,
     keepMs: argv.keep === undefined ? undefined : parseLongDuration("--keep", argv.keep),
+    once: argv.once,
   };
+  if (argv.once === true && (argv.id === undefined || argv.keep === undefined))
+    throw usageError("--once needs --id and --keep");
   const data = await dataOf(context, argv);
   const { added, id } = await withQueue(context, argv, async (queue, hint, client) => {
-    if (await hasItems(client, queue).catch(() => false))
+    if (await isOrdered(client, queue).catch(() => false))
       throw usageError("this queue is ordered, so its items are added by a program, with orderedQueue().add");
     // Other namespaces are searched only for a new queue, which has no time stream yet. A user who may not read that
     // stream gets no hint.
@@ -69,11 +73,6 @@ export async function add(
   return sayDone(context, argv.json, id, { id });
 }
 
-/** In an ordered queue, the id of a job is a key, and stands for its items too. */
-async function keysOrJobs(client: Client, queue: Queue): Promise<Pick<Queue, "retry" | "remove">> {
-  return (await hasItems(client, queue)) ? client.orderedQueue(queue.name) : queue;
-}
-
 export async function retry(
   context: Context,
   argv: QueueArguments & Texts<"id"> & { all: boolean },
@@ -82,13 +81,10 @@ export async function retry(
   const id = argv.id === undefined ? null : nonEmptyText("ID", argv.id);
   const retried = await withQueue(context, argv, async (queue, hint, client) => {
     if (id !== null) {
-      if (await (await keysOrJobs(client, queue)).retry(id)) return 1;
+      if (await queue.retry(id)) return 1;
       throw jobNotFound("dead job", id, await hint());
     }
-    let count = await queue.retryAll();
-    const ordered = client.orderedQueue(queue.name);
-    for await (const { key, state } of (await hasItems(client, queue)) ? ordered.keys() : [])
-      if (state === "stopped" && (await ordered.retry(key))) count += 1;
+    const count = await queue.retryAll();
     for await (const job of queue.dead())
       if (job.data === undefined) context.err.write(`warning: the job ${cellOf(job.id)} is damaged\n`);
     if (count === 0) sayHint(context, await whyEmpty(client, queue, await hint()));
@@ -103,11 +99,16 @@ export async function purge(
 ): Promise<ExitCode> {
   const which = purgedJobs(argv);
   const removed = await withQueue(context, argv, async (queue, hint, client) => {
-    if (which !== "done" && (await hasItems(client, queue)))
+    const counts = await queue.status();
+    const hasUnfinished = (which === "all" ? STATES : ["dead" as const]).some((state) => counts[state] > 0);
+    if (
+      which !== "done" &&
+      hasUnfinished &&
+      (await client.orderedQueue(queue.name).keys().next()).done !== true
+    )
       throw usageError(
         "a purge would leave the items of this ordered queue: use `queue skip` or `queue remove` for each key",
       );
-    const counts = await queue.status();
     if (!argv.yes) {
       const allStates = counts.done > 0 ? [...STATES, "done" as const] : STATES;
       const states = which === "all" ? allStates : [which];
@@ -170,9 +171,16 @@ export async function promote(context: Context, argv: QueueArguments & { id: str
 
 export async function remove(context: Context, argv: QueueArguments & { id: string }): Promise<ExitCode> {
   const id = nonEmptyText("ID", argv.id);
-  const removal = async (queue: Queue, client: Client) => (await keysOrJobs(client, queue)).remove(id);
-  if (!(await withExistingQueue(context, argv, removal))) throw jobNotFound("job", id);
-  return sayDone(context, argv.json, "1 job removed", { removed: 1 });
+  let items = 0;
+  const report = throttled((line) => void context.err.write(`${line}\n`));
+  const onProgress = (removed: number): void => report(`${counted((items = removed), "item")} so far`);
+  const removal = async (queue: Queue, client: Client) => {
+    const ordered = client.orderedQueue(queue.name);
+    return (await ordered.get(id)) === null ? queue.remove(id) : ordered.remove(id, { onProgress });
+  };
+  if (!(await withExistingQueue(context, argv, removal))) throw jobNotFound("job or key", id);
+  const [removed, noun] = items === 0 ? [1, "job"] : [items, "item"];
+  return sayDone(context, argv.json, `${counted(removed, noun)} removed`, { removed });
 }
 
 export async function pause(context: Context, argv: QueueArguments): Promise<ExitCode> {

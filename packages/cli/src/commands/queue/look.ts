@@ -154,6 +154,8 @@ export async function get(context: Context, argv: QueueArguments & { id: string 
   const { attempts, data, error, failures, priority, progress, result, stack, state, worker } = job;
   const lines = {
     id,
+    key: job.key ?? null,
+    items: job.items?.toString() ?? null,
     state,
     priority,
     failures: `${failures} of ${attempts} attempts`,
@@ -180,9 +182,9 @@ async function sayFurtherTable(context: Context, heads: readonly string[], rows:
 }
 
 /** Returns the "note" cell: an active job's worker and progress, a finished job's result, or else the job's error. */
-function noteOf({ error, progress, result, state, worker }: JobInfo): string | null {
+function noteOf({ error, isResultLost, progress, result, state, worker }: JobInfo): string | null {
   if (state === "active") return [worker, jsonCell(progress)].filter((part) => part !== null).join(" ");
-  return state === "done" ? jsonCell(result) : error === null ? null : cellOf(error);
+  return state === "done" && !isResultLost ? jsonCell(result) : error === null ? null : cellOf(error);
 }
 
 function timestampOf(timeMs: number | null): string | null {

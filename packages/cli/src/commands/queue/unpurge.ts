@@ -133,7 +133,13 @@ async function isStillPurgedJob(client: Client, layout: Layout, deletion: Deleti
   const { key, previous, revision } = deletion;
   const isJob = [layout.dead, layout.due, layout.result].some((prefix) => key.startsWith(prefix));
   if (!previous || !isJob) return false;
-  const { id } = decodeJob(previous.value);
+  const { extras, id } = decodeJob(previous.value);
+  if (extras?.item !== undefined)
+    throw new CliError(
+      "JOB_NOT_FOUND",
+      EXIT.negative,
+      "the items of an ordered queue cannot be brought back: add them again",
+    );
   const reservesId = id !== null && !key.startsWith(layout.result);
   const keys = reservesId ? [key, layout.job + id] : [key];
   const lastChanges = await Promise.all(keys.map((one) => lastChange(client, one)));

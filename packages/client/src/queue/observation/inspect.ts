@@ -1,6 +1,7 @@
 // Lists queues, and computes a queue's counts and status. Each unfinished job has an "entry", a key under `due` whose
 // name begins with its due time. The entries of one priority form a "line". layout.ts describes all keys.
 import type { RaftKvError } from "@raftkv/protocol";
+import type { KeyValue } from "../../model/key-value.js";
 import { REQUEST_OPTIONS } from "../../options/options.js";
 import type { GetOptions, RequestOptions } from "../../options/options.js";
 import { requestOptionsOf } from "../../recipes/recipe-client.js";
@@ -8,11 +9,13 @@ import { Claims, readVersions } from "../claims.js";
 import { refreshWithin } from "../clock.js";
 import { pages, prefixed } from "../context.js";
 import type { QueueClient, QueueContext, QueueReader } from "../context.js";
-import { PLAIN_ROOT, QUEUES_PREFIX, endOf, nextPossibleQueue } from "../keys.js";
-import { dueMsOf, dueText } from "../layout.js";
+import { PLAIN_QUEUE, QUEUES_PREFIX, endOf, nextPossibleQueue } from "../keys.js";
+import { dueMsOf, dueText, nameOf } from "../layout.js";
 import type { Layout } from "../layout.js";
 import { LINES, readyAtMsOf } from "../lines.js";
+import { backlogsWithJobs } from "../ordered/backlogs.js";
 
+/** In an ordered queue these count items. All items behind the first of their key are waiting. */
 export interface QueueCounts {
   /** The jobs that are due and have no worker yet. */
   readonly waiting: number;
@@ -39,6 +42,8 @@ export interface QueueStatus extends QueueCounts {
   /** The time for which the oldest waiting job has been due, or 0 if none is waiting. */
   readonly oldestWaitingMs: number;
   readonly workers: number;
+  /** This is present for an ordered queue that has items, or has had a worker. */
+  readonly ordered?: true;
   /** This is present while jobs wait and every worker's rate is used up. `untilMs` is the Unix time of the next window. */
   readonly heldByRate?: { readonly max: number; readonly perMs: number; readonly untilMs: number };
 }
@@ -58,7 +63,7 @@ export async function* listQueues(
     const [first] = (await client.getRange({ start, end }, options)).entries;
     if (first === undefined) return;
     const key = Buffer.from(first.key);
-    const name = PLAIN_ROOT.exec(key.toString())?.[1];
+    const name = PLAIN_QUEUE.exec(key.toString())?.[1];
     if (name !== undefined && !/\p{Cc}/u.test(name)) yield name;
     start = nextPossibleQueue(key);
   }
@@ -90,24 +95,56 @@ export async function countJobs(
   claims: Claims,
   nowMs: number,
   options: RequestOptions,
-): Promise<QueueCounts> {
+): Promise<{ counts: QueueCounts; items: ItemTally }> {
   const atRevision = { ...options, revision: claims.revision };
   const ranges = countedRanges(reader.layout, nowMs);
-  const [counts, active] = await Promise.all([
+  const [counts, active, items] = await Promise.all([
     Promise.all(ranges.map(({ start, end }) => reader.client.count({ start, end }, atRevision))),
     readVersions(reader, claims.heldByLiveEpochs(), atRevision),
+    tallyItems(reader, claims, nowMs, atRevision),
   ]);
   const total = (kind: string): number =>
     counts.filter((_, at) => ranges[at]?.kind === kind).reduce((sum, count) => sum + count, 0);
   // A worker's clock may be a little ahead of this one, so a job that seems not to be due may be claimed already.
   const activeNotDue = active.filter(({ name }) => dueMsOf(name) > nowMs).length;
   const activeDue = active.length - activeNotDue;
-  return {
-    waiting: Math.max(0, total("due") - total("held") - activeDue),
-    delayed: total("later") + total("held") - activeNotDue,
-    active: active.length,
-    dead: total("dead"),
-  };
+  const waiting = Math.max(0, total("due") - total("held") - activeDue) + items.behind;
+  const delayed = total("later") + total("held") - activeNotDue;
+  return { counts: { waiting, delayed, active: active.length, dead: total("dead") + items.stopped }, items };
+}
+
+/** What the items of an ordered queue add to the counts of its jobs, each of which stands for a key's first item. */
+interface ItemTally {
+  keys: number;
+  behind: number;
+  stopped: number;
+  oldestWaiting: KeyValue<string> | undefined;
+}
+
+async function tallyItems(reader: QueueReader, claims: Claims, nowMs: number, atRevision: GetOptions) {
+  const tally: ItemTally = { keys: 0, behind: 0, stopped: 0, oldestWaiting: undefined };
+  const activeNames = new Set(claims.heldByLiveEpochs().map(nameOf));
+  for await (const page of backlogsWithJobs(reader, atRevision))
+    for (const { front, items, name } of page) {
+      tally.keys += 1;
+      tally.behind += items - 1;
+      if (name === undefined) tally.stopped += 1;
+      const isFirstWaiting = name && dueMsOf(name) <= nowMs && !activeNames.has(name);
+      const oldest = front[isFirstWaiting ? 0 : 1];
+      if (oldest && oldest.modRevision < (tally.oldestWaiting?.modRevision ?? Infinity))
+        tally.oldestWaiting = oldest;
+    }
+  return tally;
+}
+
+/** A key's last change keeps its time after a compaction, so items need not store one. */
+async function addedAtMs(
+  { client }: QueueReader,
+  { key, modRevision }: KeyValue<string>,
+  options: RequestOptions,
+) {
+  const { entries } = await client.history(key, { ...options, toRevision: modRevision, limit: 1 });
+  return entries[0]?.time?.getTime() ?? Infinity;
 }
 
 /**
@@ -131,7 +168,7 @@ export async function readStatus(
 ): Promise<QueueStatus> {
   const claims = await Claims.read(reader, options);
   const atRevision = { ...options, revision: claims.revision };
-  const [counts, done, ...readyAtMs] = await Promise.all([
+  const [{ counts, items }, done, ...readyAtMs] = await Promise.all([
     countJobs(reader, claims, nowMs, options),
     reader.client.count(prefixed(reader.layout.result), atRevision),
     // Entries with the due time 0 sort first but may be newer than the rest, so the two groups are searched separately.
@@ -141,8 +178,10 @@ export async function readStatus(
     ]),
   ]);
   const { isPaused: paused, workers } = claims;
+  if (items.oldestWaiting) readyAtMs.push(await addedAtMs(reader, items.oldestWaiting, options));
   const oldestWaitingMs = Math.max(0, nowMs - Math.min(...readyAtMs));
-  const status = { ...counts, done, paused, oldestWaitingMs, workers };
+  const kind = claims.isOrdered || items.keys > 0 ? { ordered: true as const } : {};
+  const status = { ...counts, done, paused, oldestWaitingMs, workers, ...kind };
   const heldByRate =
     counts.waiting === 0 ? undefined : await exhaustedRate(reader, workers, nowMs, atRevision);
   return heldByRate === undefined ? status : { ...status, heldByRate };

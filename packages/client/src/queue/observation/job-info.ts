@@ -1,14 +1,15 @@
 // Implements `queue.get` and `queue.list`. A waiting, delayed or active job has an "entry", a key under `due`, and is
 // active if a live worker's claim holds that entry. Dead and done jobs are under `dead` and `result` (see layout.ts).
 import type { KeyValue } from "../../model/key-value.js";
-import { decodeJson } from "../../model/schema.js";
 import type { GetOptions, RequestOptions } from "../../options/options.js";
 import { Claims, claimedAtMsOf, readVersions } from "../claims.js";
-import { pages } from "../context.js";
+import { pages, parsed } from "../context.js";
 import type { QueueReader } from "../context.js";
 import type { Priority } from "../extras.js";
 import { decodeJob, dueMsOf, dueText, endOf, entryOf } from "../layout.js";
 import type { Entry, Layout, StoredJob } from "../layout.js";
+import { backlogsWithJobs } from "../ordered/backlogs.js";
+import { Folder, findItem, idOf, keyJob, readCounters, readItem } from "../ordered/items.js";
 import { LINES, readyAtMsOf } from "../lines.js";
 
 export const JOB_STATES = ["waiting", "delayed", "active", "dead", "done"] as const;
@@ -41,24 +42,23 @@ export interface JobInfo {
   /** The name of the schedule that has added the job. */
   readonly schedule: string | null;
   readonly scheduledAtMs: number | null;
+  /** Set if the result of a done job could not be stored. `error` then says why. */
+  readonly isResultLost?: true;
+  /** The key of an ordered queue's item. */
+  readonly key?: string;
+  /** Set if `id` is a key of an ordered queue: the number of its items, and the id of the first, which has this data. */
+  readonly items?: number;
+  readonly itemId?: string | null;
 }
 
 /** The claims of a queue at one revision, and the time that separates waiting from delayed jobs. */
-interface Moment {
+export interface Moment {
   readonly claims: Claims;
   readonly nowMs: number;
 }
 
 const PAGE = 32;
-
-/** Returns undefined for bytes that are not JSON. */
-export function parsed(json: Uint8Array | undefined): unknown {
-  try {
-    return json === undefined ? undefined : decodeJson(json, null);
-  } catch {
-    return undefined;
-  }
-}
+export const STOPPED = "a removal or an import of this key has not ended: retry the key, or remove it";
 
 /** Resolves with undefined if the data is missing or is not JSON. */
 export async function dataOf(
@@ -70,19 +70,46 @@ export async function dataOf(
   return parsed(data.length > 0 ? data : (await client.get(layout.payload + id, options))?.value);
 }
 
-/**
- * A job that is in the queue hides a finished one with the same id. The key under `job` points to the name of the job's
- * entry. A job without that key has its entry's name as its id.
- */
+/** What is in the queue hides a finished job with the same id. In an ordered queue, `id` is a key or an item's id. */
 export async function readJob(
   reader: QueueReader,
   id: string,
   nowMs: number,
   options: RequestOptions,
 ): Promise<JobInfo | null> {
-  const { client, layout } = reader;
   const claims = await Claims.read(reader, options);
   const atRevision = { ...options, revision: claims.revision };
+  const job = await readUnfinished(reader, id, { claims, nowMs }, atRevision);
+  if (job !== null) return job;
+  const [item, stopped] = await Promise.all([
+    readOwnItem(reader, id, { claims, nowMs }, atRevision),
+    withItems(reader, stoppedKey(id), atRevision),
+  ]);
+  return item ?? (stopped.items === undefined ? null : stopped);
+}
+
+/** Reads an item by its own id, or else whatever is done and kept under that id. */
+export async function readOwnItem(reader: QueueReader, id: string, moment: Moment, atRevision: GetOptions) {
+  const { client, layout } = reader;
+  const read = (key: string) => client.get(key, atRevision);
+  const [item, done] = await Promise.all([findItem(layout, id, read), read(layout.result + id)]);
+  if (!item?.kv) return done && describeEnded(reader, "done", done, atRevision);
+  const { key } = item.note;
+  const job = (await readUnfinished(reader, key, moment, atRevision)) ?? stoppedKey(key);
+  const { itemId, items: _, ...first } = await withItems(reader, job, atRevision);
+  const waiting = describe(id, keyJob(key, { attempts: job.attempts, backoffMs: 0 }), parsed(item.kv.value));
+  return { ...(itemId === id ? first : waiting), id, key };
+}
+
+/** Reads a key of an ordered queue, whatever its job is. Its `items` are missing if it has none. */
+export async function readKey(reader: QueueReader, key: string, moment: Moment, atRevision: GetOptions) {
+  const job = (await readUnfinished(reader, key, moment, atRevision)) ?? stoppedKey(key);
+  return withItems(reader, job, atRevision);
+}
+
+/** The key under `job` points to the name of the job's entry. A job without that key has its entry's name as its id. */
+async function readUnfinished(reader: QueueReader, id: string, moment: Moment, atRevision: GetOptions) {
+  const { client, layout } = reader;
   const [pointer, dead] = await Promise.all([
     client.get(layout.job + id, atRevision),
     client.get(layout.dead + id, atRevision),
@@ -90,10 +117,29 @@ export async function readJob(
   const name = pointer?.text() || id;
   const kv = await client.get(layout.due + name, atRevision);
   if (kv !== null && (decodeJob(kv.value).id ?? name) === id)
-    return describeEntry(reader, entryOf(name, kv), { claims, nowMs }, atRevision);
-  if (dead !== null) return describeEnded(reader, "dead", dead, atRevision);
-  const done = await client.get(layout.result + id, atRevision);
-  return done === null ? null : describeEnded(reader, "done", done, atRevision);
+    return describeEntry(reader, entryOf(name, kv), moment, atRevision);
+  return dead && describeEnded(reader, "dead", dead, atRevision);
+}
+
+/** A key without a job needs its operator, and so counts as dead. */
+function stoppedKey(key: string): JobInfo {
+  return { ...describe(key, keyJob(key), key), state: "dead", error: STOPPED };
+}
+
+/** Shows the first item in the place of a key's job. It returns the job as it is if its id is no key with items. */
+async function withItems(reader: QueueReader, job: JobInfo, atRevision: GetOptions): Promise<JobInfo> {
+  if (job.items !== undefined) return job;
+  const folder = new Folder(reader.layout, job.id);
+  const { first, items } = await readCounters(reader, folder, atRevision);
+  if (items === 0) return job;
+  const item = await readItem(reader, folder, first, atRevision);
+  return { ...job, key: job.id, items, itemId: idOf(reader, item), data: parsed(item.kv?.value) };
+}
+
+/** Describes a job that is not done. One whose data is its id may be that of a key. */
+async function describeUnfinished(reader: QueueReader, id: string, job: StoredJob, atRevision: GetOptions) {
+  const info = describe(id, job, await dataOf(reader, id, job, atRevision));
+  return info.data === id ? withItems(reader, info, atRevision) : info;
 }
 
 /** One page of a listing, which may be empty. `after` is the cursor for the next page. */
@@ -129,6 +175,15 @@ export async function* readJobs(
       yield { jobs: jobs.filter((job) => job.state === state), after: `${at}${last}` };
     }
   }
+  if (state !== "dead") return;
+  const atRevision = { ...options, revision: (await Claims.read(reader, options)).revision };
+  for await (const page of backlogsWithJobs(
+    reader,
+    atRevision,
+    after.startsWith("1") ? after.slice(1) : undefined,
+  ))
+    for (const { key } of page.filter(({ name }) => name === undefined))
+      yield { jobs: [await withItems(reader, stoppedKey(key), atRevision)], after: `1${key}` };
 }
 
 /** Active jobs are found through the claims, so the cursor `after` is an entry's version. */
@@ -198,7 +253,7 @@ async function describeEntry(
   const job = decodeJob(value);
   const holder = claims.holderOf(version);
   const id = job.id ?? name;
-  const info = describe(id, job, await dataOf(reader, id, job, atRevision));
+  const info = await describeUnfinished(reader, id, job, atRevision);
   if (holder !== null && claims.isAlive(holder.epoch)) {
     const progress = parsed((await client.get(layout.progress + version, atRevision))?.value);
     const worker = claims.workerOf(holder.epoch);
@@ -219,8 +274,11 @@ export async function describeEnded(
   const id = key.slice(prefix.length);
   const job = decodeJob(value);
   // A done job's payload has been deleted, so a payload under its id would belong to a later job.
-  const data = state === "dead" ? await dataOf(reader, id, job, atRevision) : parsed(job.data);
-  return { ...describe(id, job, data), state, sinceMs: job.diedAtMs };
+  const info =
+    state === "dead"
+      ? await describeUnfinished(reader, id, job, atRevision)
+      : describe(id, job, parsed(job.data));
+  return { ...info, state, sinceMs: job.diedAtMs };
 }
 
 function describe(id: string, { attempts, error, extras = {}, failed }: StoredJob, data: unknown): JobInfo {
@@ -241,5 +299,7 @@ function describe(id: string, { attempts, error, extras = {}, failed }: StoredJo
     stack,
     schedule,
     scheduledAtMs,
+    ...(extras.isResultLost && { isResultLost: true }),
+    ...(extras.key !== undefined && { key: extras.key }),
   };
 }

@@ -10,7 +10,7 @@ import { refreshWithin } from "../clock.js";
 import { pages, prefixed } from "../context.js";
 import type { QueueContext, QueueReader } from "../context.js";
 import type { CronTimes } from "./cron.js";
-import { parsed } from "../observation/job-info.js";
+import { parsed } from "../context.js";
 import { decodeJob } from "../layout.js";
 
 export interface Schedule {

@@ -20,8 +20,6 @@ export interface WorkerConfig {
 /** The state that all parts of one epoch share. An epoch is the work that a worker does under one lease. */
 export interface RunContext extends WorkerConfig {
   readonly batcher: Batcher;
-  /** For keys of an ordered queue, a guess at the next item's number, which saves a round trip if it is right. */
-  readonly nextItems: Map<string, number>;
   readonly lease: Lease;
   readonly renewals: Renewals;
   /** Aborts when the epoch ends. */

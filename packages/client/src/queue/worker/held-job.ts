@@ -6,10 +6,11 @@ import { compare, del, get, put } from "../../model/operations.js";
 import type { JobOperation, Operation } from "../../model/operations.js";
 import { encodeJson } from "../../model/schema.js";
 import { toOperation, txn, withAll } from "../../model/txn.js";
-import type { Attempt } from "../../recipes/stm-attempt.js";
+import { commitmentOf, guarded } from "../../recipes/stm-attempt.js";
+import type { Changes, Commitment } from "../../recipes/stm-attempt.js";
 import { pause, willPass } from "../../base/passing.js";
 import { found } from "../context.js";
-import { errorText, stackOf } from "../failures.js";
+import { errorText, lostResult, stackOf } from "../failures.js";
 import { NO_DATA, damagedJob, decodeJob, encodeJob } from "../layout.js";
 import type { Entry, StoredJob } from "../layout.js";
 import { nameInLine } from "../lines.js";
@@ -19,8 +20,15 @@ const BACKOFF_MS_MAX = 3_600_000;
 /** The longest delays of a job whose step a quota refuses. They grow, so that it leaves the workers to other jobs. */
 const QUOTA_BACKOFF_MS = { first: 4_000, last: 60_000 };
 
-/** The result of ending an attempt: committed, the job's entry was gone, or a key that the handler read had changed. */
-export type Ending = "committed" | "gone" | "conflict";
+/** The result of ending an attempt. It is "gone" if the job's entry has changed. */
+export type Ending = Commitment | "gone";
+
+/** What a handler has left to commit, what it has returned, and whether the job is to stay for another run. */
+export interface Work {
+  readonly changes: Changes;
+  readonly result: unknown;
+  readonly isToKeep: boolean;
+}
 
 /**
  * A claimed job, and the transactions that end its attempt: finish, fail, bury, postpone, give back or recover.
@@ -36,19 +44,15 @@ export class HeldJob {
   readonly stored: StoredJob;
   readonly id: string;
   readonly attempt: number;
-  /** Whether the job has nothing for a handler to do. Only a key of an ordered queue can be empty, or kept. */
-  isEmpty = false;
-  /** Whether `finish` has left the entry as it is, so that another run must follow under the same claim. */
-  isKept = false;
   /** The context that all jobs under the worker's current lease share. */
   protected readonly epoch: RunContext;
   readonly #key: string;
 
-  constructor(epoch: RunContext, entry: Entry) {
+  constructor(epoch: RunContext, entry: Entry, stored = decodeJob(entry.value)) {
     this.epoch = epoch;
     this.entry = entry;
     this.#key = epoch.context.layout.due + entry.name;
-    this.stored = decodeJob(entry.value);
+    this.stored = stored;
     this.id = this.stored.id ?? entry.name;
     this.attempt = this.stored.failed + 1;
   }
@@ -63,9 +67,19 @@ export class HeldJob {
     return { id: this.id };
   }
 
-  /** Decides whether the coming `finish` tries to keep the job. */
-  planToKeep(_handlerMs: number): boolean {
+  /** Whether the job has nothing for a handler to do. Only a key of an ordered queue can be empty, or kept. */
+  get isEmpty(): boolean {
     return false;
+  }
+
+  /** Returns whether `finish` should try to keep the job. */
+  mayKeep(_handlerMs: number): boolean {
+    return false;
+  }
+
+  /** What must run next under the same claim, if `finish` has left the entry as it is. */
+  get next(): HeldJob | null {
+    return null;
   }
 
   /** Commits `operations` and resolves with their results, or with null if the entry is gone. */
@@ -95,17 +109,14 @@ export class HeldJob {
   }
 
   /** Commits the handler's writes with the end of the job. */
-  finish(
-    tx: Pick<Attempt, "keys">,
-    { compares, operations }: ReturnType<Attempt["changes"]>,
-    result: unknown,
-  ): Promise<Ending> {
+  finish({ changes, result }: Work): Promise<Ending> {
+    const { operations } = changes;
     const { layout } = this.epoch.context;
-    const { data, extras, id } = this.stored;
+    const { data, id } = this.stored;
     const ownKeys = [this.#key];
     if (id !== null) ownKeys.push(layout.job + id);
     if (data.length === 0) ownKeys.push(layout.payload + this.id);
-    const resultWrites = extras?.keepMs === undefined ? [] : [this.#resultPut(result, extras.keepMs)];
+    const resultWrites = this.resultWrites({ ...this.stored, id: this.id }, result);
     if (operations.length === 0) return this.end([...ownKeys.map((key) => del(key)), ...resultWrites]);
     // The handler may have enqueued a successor with this job's id. Its check for a free id would fail, because
     // compares see the state before the transaction. Its writes are therefore applied without that check.
@@ -116,7 +127,7 @@ export class HeldJob {
     );
     const deletions = ownKeys.filter((key) => !successorKeys.includes(key)).map((key) => del(key));
     const others = operations.filter((operation) => operation !== successor);
-    return this.end([...deletions, ...others, ...successorWrites, ...resultWrites], compares, tx.keys(""));
+    return this.end([...deletions, ...others, ...successorWrites, ...resultWrites], changes);
   }
 
   /** Counts the attempt, and makes the job wait for its backoff. */
@@ -183,31 +194,34 @@ export class HeldJob {
   }
 
   /**
-   * Returns the put that keeps the finished job for `keepMs`. The handler has done its work, so a result that cannot be
-   * stored is dropped instead of causing another attempt.
+   * Returns the put that keeps a finished job, if it has a `keepMs`. The handler has done its work, so a result that
+   * cannot be stored causes no other attempt. The cause is stored in its place.
    */
-  #resultPut(returned: unknown, keepMs: number): Operation {
+  protected resultWrites(job: StoredJob & { readonly id: string }, returned: unknown): Operation[] {
+    const keepMs = job.extras?.keepMs;
+    if (keepMs === undefined) return [];
     const { context, report } = this.epoch;
     const { valueBytes } = context.limits();
-    const done = { ...this.stored, id: this.id, diedAtMs: context.clock.shownMs };
-    const store = (value: Uint8Array) =>
-      put(context.layout.result + this.id, value, { ttlSeconds: keepMs / 1000 });
-    const { priority, schedule, scheduledAtMs } = done.extras ?? {};
+    const done = { ...job, diedAtMs: context.clock.shownMs };
+    const store = (value: Uint8Array) => [
+      put(context.layout.result + job.id, value, { ttlSeconds: keepMs / 1000 }),
+    ];
     try {
       const result: unknown = returned === undefined ? undefined : JSON.parse(encodeJson(returned, null));
       const value = encodeJob({ ...done, extras: { ...done.extras, result } });
       if (value.length <= valueBytes) return store(value);
       throw new RaftKvError("TOO_LARGE", `it does not fit into a value of ${valueBytes} bytes`);
     } catch (cause) {
-      report(
-        new RaftKvError(
-          "INVALID_VALUE",
-          `the result of the job ${this.id} is not kept: ${(cause as Error).message}`,
-          { cause },
-        ),
-        null,
-      );
-      return store(encodeJob({ ...done, error: null, extras: { priority, schedule, scheduledAtMs } }));
+      const error = errorText(cause instanceof RaftKvError ? cause.message : cause);
+      report(lostResult({ id: job.id, error }, cause), null);
+      const { key, priority, schedule, scheduledAtMs } = done.extras ?? {};
+      const lost = {
+        ...done,
+        error,
+        extras: { key, priority, schedule, scheduledAtMs, isResultLost: true as const },
+      };
+      const value = encodeJob(lost);
+      return store(value.length <= valueBytes ? value : encodeJob({ ...lost, error: null, data: NO_DATA }));
     }
   }
 
@@ -271,20 +285,18 @@ export class HeldJob {
   }
 
   /**
-   * Commits `writes`, which delete or rewrite the entry, provided that the entry and `reads` are unchanged (C15). A step
-   * that is sent twice finds the entry gone, and does nothing.
+   * Commits `writes`, which delete or rewrite the entry, provided that the entry is unchanged (C15), and the conditions of
+   * the handler's changes hold. A step that is sent twice finds the entry gone, and does nothing.
    */
-  protected async end(
-    writes: readonly Operation[],
-    reads: readonly Compare[] = [],
-    keys?: ReadonlyMap<string, boolean>,
-  ): Promise<Ending> {
-    const end = withAll(txn(), [this.#isUnchanged(), ...reads], writes);
-    // If a compare fails, reading the entry shows whether it was the entry or one of `reads` that changed.
-    const operation = toOperation(reads.length === 0 ? end : end.else(get(this.#key, { keysOnly: true })));
-    const result = await this.epoch.batcher.commit({ operation, keys });
-    if (result.kind !== "txn" || result.succeeded) return "committed";
-    return found(result.results[0])?.modRevision === this.entry.revision ? "conflict" : "gone";
+  protected async end(writes: readonly Operation[], changes?: Omit<Changes, "operations">): Promise<Ending> {
+    const { compares = [], guards = [] } = changes ?? {};
+    const end = withAll(txn(), [this.#isUnchanged(), ...compares], guarded(guards, writes));
+    // If a compare fails, reading the entry shows whether it was the entry or one of `compares` that changed.
+    const operation = toOperation(compares.length === 0 ? end : end.else(get(this.#key, { keysOnly: true })));
+    const result = await this.epoch.batcher.commit({ operation, keys: changes?.keys() });
+    if (result.kind !== "txn") return "committed";
+    const isGone = !result.succeeded && found(result.results[0])?.modRevision !== this.entry.revision;
+    return isGone ? "gone" : commitmentOf(guards, result);
   }
 }
 

@@ -1,147 +1,157 @@
 import { RaftKvError } from "@raftkv/protocol";
 import type { KeyValue } from "../../model/key-value.js";
 import { compare, del, get, put } from "../../model/operations.js";
-import { toOperation, txn } from "../../model/txn.js";
-import type { Attempt } from "../../recipes/stm-attempt.js";
-import { jobWrites } from "../adding.js";
-import { found } from "../context.js";
+import type { Operation } from "../../model/operations.js";
+import { found, parsed } from "../context.js";
+import { isEmpty } from "../extras.js";
 import { PermanentError } from "../failures.js";
-import { Folder, itemId, numberIn } from "../items.js";
-import { parsed } from "../observation/job-info.js";
-import { NO_DATA } from "../layout.js";
+import { NO_DATA, isInline } from "../layout.js";
+import type { Entry, StoredJob } from "../layout.js";
+import { Folder, afterItems, idOf, itemDeletions, itemOf, numberIn } from "../ordered/items.js";
+import type { Item } from "../ordered/items.js";
+import type { RunContext } from "./config.js";
 import { HeldJob } from "./held-job.js";
-import type { Ending } from "./held-job.js";
+import type { Ending, Work } from "./held-job.js";
 
 /** While other keys wait, a turn has up to this many items, and ends with a handler that takes this long. */
 const TURN = { items: 8, handlerMs: 10 };
-const GUESSES_MAX = 10_000;
+
+/** An item with its key's counters. Adds may have raised the tail since. */
+interface Front extends Item {
+  readonly head: number;
+  readonly tail: KeyValue | null;
+}
+
+/** The number of items that have run before under the same claim, and the read of the next one. */
+interface Turn {
+  readonly count: number;
+  readonly reading: Promise<Front | null> | null;
+}
 
 /**
- * The claimed job of a key in an ordered queue (C35). Its payload is the key's first item. The transaction that ends
- * that item also keeps the job for the next one, puts it at the back of the line, or ends the key.
+ * The first item of a claimed key in an ordered queue (C35). The transaction that ends the item also keeps the key's job
+ * for the next one, puts it at the back of the line, or ends the key.
  */
 export class HeldKey extends HeldJob {
-  readonly #folder = new Folder(this.epoch.context.name, this.id);
-  #item: KeyValue<string> | null = null;
-  #number = 0;
-  #isToKeep = false;
-  #keptCount = 0;
-  /** The key's tail when it was last read. Adds may have raised it since. */
-  #tail: KeyValue | null = null;
-  /** The read of the next item, which is sent along with a commit that keeps the job. */
-  #nextItem: Promise<KeyValue<string> | null> | null = null;
+  readonly #folder = new Folder(this.epoch.context.layout, this.id);
+  readonly #turn: Turn;
+  #front: Front = { number: 0, kv: null, note: null, head: 0, tail: null };
+  #next: HeldKey | null = null;
+
+  constructor(epoch: RunContext, entry: Entry, stored: StoredJob, turn: Turn = { count: 0, reading: null }) {
+    super(epoch, entry, stored);
+    this.#turn = turn;
+  }
 
   override get hasPayload(): boolean {
     return this.stored.isDamaged !== true;
   }
 
   override get identity(): HeldJob["identity"] {
-    return { id: this.#item === null ? this.id : itemId(this.epoch.context, this.#item), key: this.id };
+    return { id: idOf(this.epoch.context, this.#front) ?? this.id, key: this.id };
+  }
+
+  override get isEmpty(): boolean {
+    return this.#front.kv === null;
+  }
+
+  override get next(): HeldJob | null {
+    return this.#next;
   }
 
   override async readPayload(): Promise<Uint8Array | null> {
-    this.isKept = this.isEmpty = false;
-    this.#item = await this.#nextItem;
-    this.#nextItem = null;
-    this.#number += 1;
-    if (this.#item !== null) return this.#item.value;
     const data = super.hasPayload ? await super.readPayload() : this.stored.data;
     if (data === null) return null;
     // A plain job would pass for a key without items, and be dropped.
     if (parsed(data) !== this.id)
       throw new PermanentError("the job was added to an ordered queue without a key: use orderedQueue().add");
-    const guess = this.epoch.nextItems.get(this.id) ?? 1;
-    this.epoch.nextItems.delete(this.id);
-    const readCounters = this.ifUnchanged(get(this.#folder.head), get(this.#folder.tail));
-    const [counters, guessedItem] = await Promise.all([readCounters, this.#read(guess)]);
-    if (counters === null) return null;
-    this.#number = numberIn(found(counters[0])) + 1;
-    this.#tail = found(counters[1]);
-    this.#item = (this.#number === guess ? guessedItem : null) ?? (await this.#read(this.#number));
-    this.isEmpty = this.#item === null;
-    return this.#item?.value ?? NO_DATA;
-  }
-
-  override async finish(tx: Pick<Attempt, "keys">, changes: ReturnType<Attempt["changes"]>): Promise<Ending> {
-    const { context, nextItems } = this.epoch;
-    const { layout } = context;
-    const [folder, item, number, tail] = [this.#folder, this.#item, this.#number, this.#tail];
-    const place = folder.item(number);
-    const isSameTail = compare(folder.tail).modRevision.equals(tail?.modRevision ?? 0);
-    // An item's commit does not depend on the tail, because each add would then make the handler run again.
-    const reads = [...changes.compares, compare(place).modRevision.equals(item?.modRevision ?? 0)];
-    if (item === null) reads.push(isSameTail);
-    const writes = [...changes.operations.filter((operation) => !this.hasOwnId(operation)), del(place)];
-    const keys = tx.keys("");
-    const tailName = Buffer.from(folder.tail).toString("latin1");
-    const hasMore = number < numberIn(tail) || keys.get(tailName) === true;
-    // This keeps another handler's add to the key out of the step's transaction.
-    keys.set(tailName, true);
-    const advance = put(folder.head, String(number));
-
-    if (item !== null && this.#isToKeep) {
-      const nextItem = this.#read(number + 1).catch(() => null);
-      const isRunning = compare(layout.paused).version.equals(0);
-      const ending = await this.end([...writes, advance], [...reads, isRunning], keys).catch(unlessQuota);
-      this.isKept = ending === "committed";
-      if (this.isKept) {
-        this.#nextItem = nextItem;
-        this.#keptCount += 1;
-        return "committed";
-      }
-    }
-
-    const goOn = [advance, ...this.#successor()];
-    const endKey = [folder.head, folder.tail, layout.job + this.id, layout.payload + this.id].map((key) =>
-      del(key),
-    );
-    const endOrGoOn = txn()
-      .if(isSameTail)
-      .then(...endKey)
-      .else(...goOn);
-    writes.push(del(layout.due + this.entry.name), ...(hasMore ? goOn : [toOperation(endOrGoOn)]));
-    if (nextItems.size >= GUESSES_MAX) nextItems.clear();
-    if (hasMore) nextItems.set(this.id, number + 1);
-    const ending = await this.end(writes, reads, keys);
-    if (ending !== "conflict") return ending;
-    // The handler runs again only if its item is still there. A commit whose reply was lost may have ended it.
-    this.isKept = item === null || (await this.#read(number))?.modRevision !== item.modRevision;
-    return this.isKept ? "gone" : "conflict";
+    let front = await (this.#turn.reading ?? this.#read(this.stored.extras?.item ?? 1));
+    while (front !== null && front.number !== front.head + 1) front = await this.#read(front.head + 1);
+    if (front === null) return null;
+    this.#front = front;
+    return front.kv?.value ?? NO_DATA;
   }
 
   /** Keeping the job saves a claim and a successor, but the next item must not inherit failures or a trace. */
-  override planToKeep(handlerMs: number): boolean {
-    const isFresh = this.stored.failed === 0 && this.stored.extras === undefined;
-    const isBrief = handlerMs < TURN.handlerMs && this.#keptCount + 1 < TURN.items;
-    this.#isToKeep = isFresh && this.#number < numberIn(this.#tail) && this.epoch.mayKeep({ isBrief });
-    return this.#isToKeep;
+  override mayKeep(handlerMs: number): boolean {
+    const { kv, number, tail } = this.#front;
+    const isFresh = this.stored.failed === 0 && isEmpty({ ...this.stored.extras, item: undefined });
+    const isBrief = handlerMs < TURN.handlerMs && this.#turn.count + 1 < TURN.items;
+    return isFresh && kv !== null && number < numberIn(tail) && this.epoch.mayKeep({ isBrief });
   }
 
-  /** Returns the writes of a new job for the key, which joins the back of the line. */
-  #successor() {
-    const { attempts, backoffMs } = this.stored;
-    const data = Buffer.from(JSON.stringify(this.id));
-    const job = {
-      id: this.id,
-      data,
-      attempts,
-      backoffMs,
-      delayMs: 0,
-      failed: 0,
-      error: null,
-      diedAtMs: null,
-    };
-    return jobWrites(this.epoch.context, job).writes;
+  override async finish({ changes, isToKeep, result }: Work): Promise<Ending> {
+    const { context } = this.epoch;
+    const [{ layout }, folder, { kv, number, tail }] = [context, this.#folder, this.#front];
+    const handlerWrites = changes.operations.filter((operation) => !this.hasOwnId(operation));
+    const writes = [
+      ...handlerWrites,
+      ...itemDeletions(layout, folder, this.#front),
+      ...this.#resultOf(result),
+    ];
+    // An item's commit does not depend on the tail, because each add would then make the handler run again.
+    const compares = [
+      ...changes.compares,
+      compare(folder.item(number)).modRevision.equals(kv?.modRevision ?? 0),
+    ];
+    const tailName = Buffer.from(folder.tail).toString("latin1");
+    const hasMore = number < numberIn(tail) || changes.keys().get(tailName) === true;
+    // Naming the tail keeps another handler's add to the key out of the step's transaction.
+    const conditions = { ...changes, compares, keys: () => changes.keys().set(tailName, true) };
+
+    if (isToKeep) {
+      const unpaused = { ...conditions, compares: [...compares, compare(layout.paused).version.equals(0)] };
+      const keeping = this.end([...writes, put(folder.head, String(number))], unpaused).catch(unlessQuota);
+      const reading = this.#read(number + 1);
+      reading.catch(() => {});
+      const ending = await keeping;
+      if (ending === "committed") this.#keep(reading);
+      if (ending !== "conflict") return ending;
+    }
+
+    const sequel = afterItems(context, folder, this.stored, { number, hasMore, tail });
+    const ending = await this.end([...writes, del(layout.due + this.entry.name), ...sequel], conditions);
+    if (ending !== "conflict") return ending;
+    // The handler runs again only if its item is still there. A commit whose reply was lost may have ended it.
+    if (kv !== null && (await this.#get(folder.item(number)))?.modRevision === kv.modRevision)
+      return "conflict";
+    this.#keep(null);
+    return "gone";
   }
 
-  #read(number: number): Promise<KeyValue<string> | null> {
+  #keep(reading: Turn["reading"]): void {
+    this.#next = new HeldKey(this.epoch, this.entry, this.stored, { count: this.#turn.count + 1, reading });
+  }
+
+  #resultOf(returned: unknown): Operation[] {
+    const { kv, note } = this.#front;
+    if (kv === null || note === null) return [];
+    const { id, keepMs, key } = note;
+    const data = isInline(kv.value, this.epoch.context.limits()) ? kv.value : NO_DATA;
+    return this.resultWrites({ ...this.stored, id, data, extras: { keepMs, key } }, returned);
+  }
+
+  /** Reads an item along with the counters that show whether it is the first. Resolves with null if the job is gone. */
+  async #read(number: number): Promise<Front | null> {
+    const folder = this.#folder;
+    const reads = [folder.head, folder.tail, folder.note(number)].map((key) => get(key));
+    // The item is read alone, because it may be too large for a transaction's reply.
+    const [results, kv] = await Promise.all([this.ifUnchanged(...reads), this.#get(folder.item(number))]);
+    if (results === null) return null;
+    const [head, tail = null, note = null] = results.map(found);
+    // An item beyond the tail was added between the two reads, so its note was read too early.
+    const itsNote = kv !== null && number > numberIn(tail) ? await this.#get(folder.note(number)) : note;
+    return { ...itemOf(number, kv, itsNote), head: numberIn(head), tail };
+  }
+
+  #get(key: string): Promise<KeyValue<string> | null> {
     const { context, signal } = this.epoch;
-    return this.outlastOutage(() => context.client.get(this.#folder.item(number), { signal }));
+    return this.outlastOutage(() => context.client.get(key, { signal }));
   }
 }
 
 /** A full prefix has leeway only for a step that ends its job (F19), so the caller then tries that. */
-function unlessQuota(error: unknown): null {
-  if (error instanceof RaftKvError && error.code === "QUOTA_EXCEEDED") return null;
+function unlessQuota(error: unknown): "conflict" {
+  if (error instanceof RaftKvError && error.code === "QUOTA_EXCEEDED") return "conflict";
   throw error;
 }

@@ -6,11 +6,11 @@ import { invalid } from "../../base/invalid.js";
 import { decodeJson } from "../../model/schema.js";
 import type { Attempt } from "../../recipes/stm-attempt.js";
 import { transact } from "../../recipes/stm.js";
-import type { Deferral } from "../../recipes/stm.js";
+import type { Deferral, FinishedRun } from "../../recipes/stm.js";
 import { JOB_END, JOB_START } from "../observation/diagnostics.js";
 import type { JobAttemptMessage, JobOutcome } from "../observation/diagnostics.js";
 import { isPermanent } from "../failures.js";
-import { damagedJob } from "../layout.js";
+import { damagedJob, decodeJob } from "../layout.js";
 import type { Entry } from "../layout.js";
 import type { RunContext } from "./config.js";
 import { HandlerJob, POSTPONED } from "./handler-job.js";
@@ -73,11 +73,7 @@ export class JobRun implements Controls {
   #first: JobRun = this;
   #latest: JobRun | null = null;
 
-  constructor(
-    epoch: RunContext,
-    entry: Entry,
-    job = new (epoch.isOrdered ? HeldKey : HeldJob)(epoch, entry),
-  ) {
+  constructor(epoch: RunContext, entry: Entry, job = hold(epoch, entry)) {
     this.#epoch = epoch;
     this.#job = job;
     const { id, stored } = this.#job;
@@ -178,8 +174,9 @@ export class JobRun implements Controls {
 
   /** Returns the run of the key's next item, if this run has ended and kept its job (C35). */
   next(): JobRun | null {
-    if (!this.#job.isKept || this.#isEntryGone || this.#isVoid) return null;
-    const run = new JobRun(this.#epoch, this.#job.entry, this.#job);
+    const { entry, next } = this.#job;
+    if (next === null || this.#isEntryGone || this.#isVoid) return null;
+    const run = new JobRun(this.#epoch, entry, next);
     run.#first = this.#first;
     return (this.#first.#latest = run);
   }
@@ -231,25 +228,21 @@ export class JobRun implements Controls {
       isTimedFromConflict: true,
       onQuota: (refusal) => this.#epoch.report(refusal, null),
       signal,
-      commit: (tx, result, giveWay) => this.#finish(tx, result, giveWay),
+      commit: (run) => this.#finish(run),
     });
   }
 
-  /**
-   * Commits the handler's writes, or its postponement. Resolves with false if the handler must run again.
-   * @param giveWay is set if the commit should first wait for this client's other transactions on the same keys.
-   */
-  async #finish(tx: Attempt, result: unknown, giveWay: (() => Deferral) | null): Promise<boolean> {
+  /** Commits the handler's writes, or its postponement. Resolves with false if the handler must run again. */
+  async #finish({ attempt, commitWith, giveWay, result }: FinishedRun): Promise<boolean> {
     this.#epoch.renewals.keepUp();
     // A handler that returns after the abort may have left its work undone.
     this.#stop?.signal.throwIfAborted();
     refuseGenerator("what the handler has returned", result);
-    const changes = tx.changes();
     const delayMs = this.#postponedMs;
     const isPostponed = delayMs !== null;
     if (isPostponed && result !== POSTPONED) this.#epoch.warnOfPostpone();
-    const mayConflict = !isPostponed && changes.compares.length > 0;
-    const isToKeep = !isPostponed && this.#job.planToKeep(performance.now() - this.#startedMs);
+    const mayConflict = !isPostponed && attempt.mayConflict;
+    const isToKeep = !isPostponed && this.#job.mayKeep(performance.now() - this.#startedMs);
     if (!mayConflict && !isToKeep) this.#markEnding();
     this.#isCommitting = true;
     try {
@@ -262,7 +255,7 @@ export class JobRun implements Controls {
       }
       const ending = await (isPostponed
         ? this.#job.postpone(delayMs)
-        : this.#job.finish(tx, changes, result));
+        : commitWith((changes) => this.#job.finish({ changes, result, isToKeep })));
       if (ending === "committed") this.#outcome = isPostponed ? "postponed" : "done";
       if (ending === "conflict") this.#applyInterruptions();
       return ending !== "conflict";
@@ -320,4 +313,11 @@ export class JobRun implements Controls {
     if (this.#isEntryGone) this.entryGone();
     if (this.#cutShortBy !== null) this.cutShort(this.#cutShortBy.reason, this.#cutShortBy);
   }
+}
+
+/** A plain worker also runs the items of a key, because ending the key's job would leave them behind. */
+function hold(epoch: RunContext, entry: Entry): HeldJob {
+  const stored = decodeJob(entry.value);
+  const isKey = epoch.isOrdered || stored.extras?.item !== undefined;
+  return isKey ? new HeldKey(epoch, entry, stored) : new HeldJob(epoch, entry, stored);
 }

@@ -102,7 +102,6 @@ export class WorkerEpoch {
     this.#shared = {
       ...config,
       batcher,
-      nextItems: new Map(),
       lease,
       renewals: lease[RENEWALS],
       signal,

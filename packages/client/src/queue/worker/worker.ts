@@ -5,7 +5,7 @@ import { RaftKvError } from "@raftkv/protocol";
 import { clearTimeout, delay, performance, setTimeout } from "@raftkv/base/timers";
 import { invalid } from "../../base/invalid.js";
 import { OptionNames } from "../../options/option-names.js";
-import { toCallback, toFunction, toTtlMs } from "../../options/options.js";
+import { toCallback, toFunction, toSignal, toTtlMs } from "../../options/options.js";
 import { closedError } from "../../requests/outcome.js";
 import { endLease } from "../../recipes/leased-keys.js";
 import { backoffMs } from "../../base/backoff.js";
@@ -57,6 +57,7 @@ export class Worker {
     const ttlSeconds = toTtlMs(options.ttlSeconds ?? TTL_SECONDS) / 1000;
     const timeLimitMs = timeLimitOf(context.name, options);
     const rate = options.rate === undefined || options.rate === null ? null : toRate(options.rate);
+    const signal = toSignal(options.signal);
     const listener = toCallback("onError", options.onError) ?? warningListener(context.name);
     const report: WorkerErrorListener = (error, job) => {
       // Closing the client fails every request, which is no news to the program that closed it.
@@ -78,7 +79,9 @@ export class Worker {
       report,
       warnOfPostpone,
     };
+    if (signal?.aborted === true) this.#closing.abort();
     this.#workEnded = this.#work(ttlSeconds);
+    if (signal !== null) void this.#workEnded.then(whenAborted(signal, () => void this.close()));
   }
 
   /** Claims no more jobs, and resolves when the claimed ones have ended. A handler must not await this call. */
@@ -137,7 +140,8 @@ export class Worker {
     const name = randomBytes(8).toString("hex");
     try {
       await client.put(layout.claimer + name, `${hostname()}:${process.pid}`, { lease, signal });
-      const { rate } = this.#config;
+      const { isOrdered, rate } = this.#config;
+      if (isOrdered) await client.put(layout.ordered, "", { signal });
       if (rate !== null)
         await client.put(layout.quota + name, `${rate.max}/${rate.perMs}`, { lease, signal });
     } catch (error) {

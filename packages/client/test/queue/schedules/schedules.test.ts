@@ -152,7 +152,8 @@ describe("listSchedules", () => {
     const client = await (await fakeCluster()).connect();
     for (const { key, value } of entries) await client.put(key, value);
     const listed = [];
-    for await (const schedule of listSchedules({ client, layout: LAYOUT }, {})) listed.push(schedule);
+    for await (const schedule of listSchedules({ client, layout: LAYOUT, stm: { prefix: "" } }, {}))
+      listed.push(schedule);
     const common = { cron: HOURLY.cron, timeZone: "UTC", nextAtMs: 5, data: 1 };
     expect(listed).to.deep.equal([
       { name: "plain", ...common },

@@ -82,10 +82,12 @@ function holdJob({ stored = {}, answers = [], valueBytes = 10_000 }: Options = {
   return { clock, context, deleted, job, readOnFailure, reports, storedAt, written };
 }
 
+const NO_CHANGES = { compares: [], guards: [], operations: [], keys: () => new Map() };
+
 /** Finishes a job whose handler has returned nothing, after it has read the key "k" and made these writes. */
 function finish(job: HeldJob, ...operations: Operation[]) {
   const compares = [compare("k").version.equals(0)];
-  return job.finish({ keys: () => new Map() }, { compares, operations }, undefined);
+  return job.finish({ changes: { ...NO_CHANGES, compares, operations }, result: undefined, isToKeep: false });
 }
 
 describe("HeldJob (C15)", () => {
@@ -163,9 +165,9 @@ describe("HeldJob (C15)", () => {
   it("keeps a result that just fits, and finishes without one that does not", async () => {
     const storedResult = async (valueBytes: number) => {
       const { job, written } = holdJob({ stored: { extras: { keepMs: 1_000 } }, valueBytes });
-      expect(
-        await job.finish({ keys: () => new Map() }, { compares: [], operations: [] }, "result"),
-      ).to.equal("committed");
+      expect(await job.finish({ changes: NO_CHANGES, result: "result", isToKeep: false })).to.equal(
+        "committed",
+      );
       return written.get(`${LAYOUT.result}id`) ?? NO_DATA;
     };
     const neededBytes = (await storedResult(10_000)).length;

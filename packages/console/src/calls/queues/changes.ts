@@ -3,17 +3,22 @@
 import { randomBytes } from "node:crypto";
 import {
   JOB_DEFAULTS,
+  NOT_ATTEMPTED,
   PRIORITIES,
   del,
+  dropStep,
   hasData,
   inexactNumbersIn,
   jobWrites,
+  lacksItems,
   pageOf,
   parsed,
   promotionStep,
   put,
   readJob,
+  readStatus,
   removal,
+  restartOf,
   retryOf,
   unlessChanged,
 } from "@raftkv/client/internal";
@@ -62,10 +67,7 @@ const changeJob = defineCall({
     if (change === "damaged")
       throw new Refusal("INVALID_VALUE", "the stored job is damaged, so it cannot run again");
     if (change === null || (await commitEach(user, [change])) === 0)
-      throw new Refusal(
-        "JOB_NOT_FOUND",
-        `the job ${JSON.stringify(given.id.toString())} has changed or was removed meanwhile, so nothing was done`,
-      );
+      throw changedMeanwhile(given.id.toString());
     return {};
   },
 });
@@ -97,6 +99,19 @@ const changeJobs = defineCall({
   },
 });
 
+/** Drops one batch of a key's items, or with `itemId` only that item, if it is dead. The page calls until `isLast`. */
+const dropItems = defineCall({
+  kind: "write",
+  takes: { ...QUEUE_NAME, id: "key", itemId: "place" },
+  async run(user, given) {
+    const [key, itemId] = [given.id.toString(), given.itemId.toString()];
+    const plan = await readQueue(user, given, (queue) => dropStep(sourceOf(queue), key, itemId !== "", {}));
+    if (plan === null || (plan.skipped && plan.skipped.id !== itemId)) throw changedMeanwhile(key);
+    const isMade = (await commitEach(user, [plan.step])) > 0;
+    return { dropped: isMade ? plan.count : 0, isLast: isMade && plan.isLast };
+  },
+});
+
 const addJob = defineCall({
   kind: "write",
   takes: { ...QUEUE_NAME, data: "value", priority: "text", delayMs: "count" },
@@ -114,21 +129,17 @@ const addJob = defineCall({
       );
     // This write changes nothing, but brings the time of an idle cluster's last entry up to date.
     await commitEach(user, [del(new Layout(given.name.toString(), given.namespace.toString()).job)]);
-    const { id, writes } = await readQueue(user, given, ({ layout, loggedMs }) => {
+    const { id, writes } = await readQueue(user, given, async (queue) => {
+      const { layout, limits, loggedMs } = queue;
+      if ((await readStatus(queue, queue.nowMs, {})).ordered)
+        throw new Refusal("INVALID_ARGUMENT", "this queue is ordered, so its items are added by a program");
       // This node's clock may be wrong, and the time of the last entry is too early, so it counts as a stale reading (C15).
       const clock = { isFresh: false, nameAt, nameAfter: (ms: number) => nameAt(loggedMs + ms) };
       const extras = priority === "normal" ? undefined : { priority };
-      const job = {
-        ...JOB_DEFAULTS,
-        id: null,
-        failed: 0,
-        error: null,
-        diedAtMs: null,
-        data,
-        delayMs,
-        extras,
-      };
-      return Promise.resolve(jobWrites({ clock, layout, limits: () => user.service.limits }, job));
+      return jobWrites(
+        { clock, layout, limits },
+        { ...JOB_DEFAULTS, ...NOT_ATTEMPTED, id: null, data, delayMs, extras },
+      );
     });
     await commitEach(user, writes);
     return { id: byteString(Buffer.from(id)) };
@@ -161,7 +172,7 @@ const unschedule = defineCall({
  */
 async function changeOf(
   queue: StoredQueue,
-  { id, state }: Pick<JobInfo, "id" | "state">,
+  { id, items, state }: Pick<JobInfo, "id" | "items" | "state">,
   { action, revision }: { readonly action: string; readonly revision: number },
   holds: Operation[],
 ): Promise<Change> {
@@ -172,10 +183,16 @@ async function changeOf(
   if (state === "done") key = layout.result + id;
   if (state === "dead") key = layout.dead + id;
   const kv = queue.get(key);
+  const source = sourceOf(queue);
+  if (items !== undefined && action === "remove")
+    throw new Refusal(
+      "INVALID_ARGUMENT",
+      "the keys of an ordered queue are removed one by one, with their items",
+    );
+  if (items !== undefined && action === "retry" && kv === null) return restartOf(source, id);
   if (kv === null || kv.modRevision > revision) return null;
-  if (action === "remove")
-    return unlessChanged(kv, state === "done" ? [del(kv.key)] : removal(layout, id, name));
-  const source = { ...queue, clock: DUE_AT_ONCE };
+  if (action === "remove" && state === "done") return unlessChanged(kv, [del(kv.key)]);
+  if (action === "remove") return unlessChanged(kv, removal(layout, id, name), lacksItems(layout, id));
   if (action === "retry" && state === "dead")
     return (await hasData(queue, kv, {})) ? retryOf(source, kv) : "damaged";
   if (action !== "promote" || state !== "delayed") return null;
@@ -207,6 +224,15 @@ async function readWithHolds<T>(
   return readQueue(user, given, (queue) => read(queue, []));
 }
 
+function sourceOf(queue: StoredQueue) {
+  return { ...queue, clock: DUE_AT_ONCE };
+}
+
+function changedMeanwhile(id: string): Refusal {
+  const message = `the job ${JSON.stringify(id)} has changed or was removed meanwhile, so nothing was done`;
+  return new Refusal("JOB_NOT_FOUND", message);
+}
+
 /** Returns a new entry name for a job that is due at `dueMs`. Names of the same due time sort in creation order. */
 function nameAt(dueMs: number): string {
   lastOrder = Math.max(lastOrder + 1, Date.now() * 1_000);
@@ -220,4 +246,4 @@ async function commitEach(user: ConsoleUser, all: readonly Operation[]): Promise
   return results.filter((result) => result.kind === "txn" && result.succeeded).length;
 }
 
-export const QUEUE_CHANGE_CALLS = { changeJob, changeJobs, addJob, setPause, unschedule };
+export const QUEUE_CHANGE_CALLS = { changeJob, changeJobs, dropItems, addJob, setPause, unschedule };

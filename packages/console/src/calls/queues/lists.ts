@@ -1,5 +1,5 @@
 // These calls find the work queues (docs/reference/queues.md) by their keys, or by the streams that tell them the time.
-import { PLAIN_ROOT, queueOfTimeStream } from "@raftkv/client/internal";
+import { PLAIN_QUEUE, queueOfTimeStream } from "@raftkv/client/internal";
 import { QUEUES_PREFIX } from "@raftkv/client/queue-layout";
 import { prefixRange } from "@raftkv/base";
 import { byteString, defineCall } from "../../call.js";
@@ -22,7 +22,7 @@ const queues = defineCall({
       for await (const entries of scan.batches()) {
         // The matches are flattened, so these two are the whole match and the name of the batch's first queue key.
         const [queuePrefix, name] = entries.flatMap(
-          ({ key }) => PLAIN_ROOT.exec(byteString(key).slice(namespace.length)) ?? [],
+          ({ key }) => PLAIN_QUEUE.exec(byteString(key).slice(namespace.length)) ?? [],
         );
         if (queuePrefix === undefined || name === undefined) continue;
         const root = byteString(namespace) + queuePrefix;

@@ -27,6 +27,7 @@ const queueStatus = defineCall({
         cutCounts.has(start) ? [STATE_OF_RANGE[kind] ?? "delayed"] : [],
       );
       if (cutCounts.has(layout.result)) cut.push("done");
+      if (cutCounts.has(layout.folders)) cut.push("waiting");
       return { ...status, cut, mayWrite, nowMs, revision };
     }),
 });

@@ -1,6 +1,6 @@
 // Three producers and three workers use an ordered queue (C35). The transaction that adds an item
 // also appends it to one stream, and the one that ends it appends it to another. Both streams must agree for each key.
-import { PermanentError } from "@raftkv/client";
+import { PermanentError, compare, del } from "@raftkv/client";
 import type { Client, OrderedJob, OrderedQueue, RaftKvError, Stm } from "@raftkv/client";
 import { unlessOfClient } from "@raftkv/jepsen-lite/run/workloads/queue-operator";
 import { until } from "@raftkv/kit";
@@ -9,13 +9,14 @@ import { pause } from "@raftkv/kit/sim";
 import { Examiner, all, judgedAtOnce } from "../ledger/examiner.js";
 import { tendKeys } from "./idle-keys.js";
 import { waitForJobs } from "./job-waits.js";
+import { addRequests, finishRequests } from "./ordered-requests.js";
 import type { Stage, Workload } from "./workload.js";
 
 const NAME = "ordered-jobs";
 const NAMESPACE = `${NAME}/`;
 const [ADDED, ENDED] = ["added", "ended"];
 const [ITEMS, JOBS] = [`queues/${NAME}/ordered/`, `queues/${NAME}/v1/`];
-/** The items of the first key fail until all other keys are done. An operator keeps removing the job of the second. */
+/** The items of the first key fail until all other keys are done. The second keeps losing its job, as it could in 0.13.0. */
 const [FAILING, REMOVED] = ["failing", "removed"];
 const HEALTHY = ["a", "a/1", "a%2F1", "Zoë 客户", "é".repeat(128), "queues/q/v1/due/x", REMOVED];
 const KEYS = [FAILING, ...HEALTHY];
@@ -60,6 +61,7 @@ export const orderedJobs: Workload = {
     }
     operate(part(), await stage.load.client());
     waitForJobs(part(), await stage.load.client());
+    await addRequests(part());
     tendKeys(part(), await stage.load.client());
   },
   async finish(stage, whole) {
@@ -93,6 +95,7 @@ export const orderedJobs: Workload = {
       return left.every((count) => count === 0);
     };
     await until("no counter and no job is left", isEmpty, DRAIN);
+    await finishRequests(stage, whole);
   },
   judge: judgedAtOnce,
 };
@@ -168,8 +171,7 @@ async function handle(
   if ((run.names.get(job.id) ?? id) !== id || (run.names.get(id) ?? job.id) !== job.id)
     cluster.world.fail(new Error(`item ${id} of ${key} has no id of its own`));
   run.names.set(job.id, id).set(id, job.id);
-  // Only a handler that adds an item reads anything that the producers write.
-  if (run.signals.has(job.signal) && twist !== "adds")
+  if (run.signals.has(job.signal))
     cluster.world.fail(new Error(`a conflict repeats the handler of item ${id} of ${key}`));
   run.signals.add(job.signal);
   await pause(random.pick([0, 0, 20, 100, 300]));
@@ -187,8 +189,20 @@ async function handle(
 function operate({ load, random }: Stage, whole: Client): void {
   load.loop(random, 1_000, async () => {
     await revive(whole, HEALTHY).catch(unlessOfClient);
-    await open(whole).queue.jobs.remove(REMOVED).catch(unlessOfClient);
+    await stop(open(whole).client).catch(unlessOfClient);
   });
+}
+
+async function stop(client: Client): Promise<void> {
+  const pointer = await client.get(`${JOBS}job/${REMOVED}`);
+  if (pointer === null) return;
+  const keys = [pointer.key, `${JOBS}due/${pointer.text()}`, `${JOBS}dead/${REMOVED}`];
+  const isUnchanged = compare(pointer.key).modRevision.equals(pointer.modRevision);
+  await client
+    .txn()
+    .if(isUnchanged)
+    .then(...keys.map((key) => del(key)))
+    .commit();
 }
 
 /** Retries the dead ones among these keys, or skips the item if it is poisoned. */
@@ -196,11 +210,11 @@ async function revive(whole: Client, keys: readonly string[]): Promise<void> {
   const { queue } = open(whole);
   for (const { id: key } of await all(queue.jobs.dead())) {
     const backlog = keys.includes(key) ? await queue.get(key) : undefined;
-    if (backlog === undefined) continue;
+    // A retry would also restart a key that a bug has left without its job.
+    if (backlog === undefined || (backlog?.state === "stopped" && key !== REMOVED)) continue;
     if ((backlog?.data as Item | undefined)?.twist === "poison")
       await queue.skip(key, { id: backlog?.id ?? "" });
-    // `queue.retry` would also restart a key that was left without its job.
-    else await queue.jobs.retry(key);
+    else await queue.retry(key);
   }
 }
 

@@ -1,0 +1,211 @@
+// Adds items to an ordered queue. An item gets its number at the commit, so that an add never repeats a function (C35).
+import { RaftKvError } from "@raftkv/protocol";
+import { delay, performance, setImmediate } from "@raftkv/base/timers";
+import { willPass } from "../../base/passing.js";
+import { toMilliseconds } from "../../options/options.js";
+import type { RequestOptions } from "../../options/options.js";
+import type { Attempt, LateWriter } from "../../recipes/stm-attempt.js";
+import { transact } from "../../recipes/stm.js";
+import { waitWithin } from "../../requests/wait-within.js";
+import { jobOperation } from "../adding.js";
+import type { NewJob } from "../adding.js";
+import { refreshWithin } from "../clock.js";
+import type { QueueContext } from "../context.js";
+import { derivedId, findItem, numberIn } from "./items.js";
+import type { Folder } from "./items.js";
+
+/** A batch leaves room for its key's counter and job. An item with an id takes up to `ofNote` more operations. */
+const OPERATIONS = { ofKey: 12, ofNote: 5 };
+
+/**
+ * Of the clients that add to one key at once, one wins, and a quick one would win every time. So after this many tries an
+ * add asks the others to wait, and each of their tries is then only a pause.
+ */
+const RACE = { triesMax: 3, pauseMs: 20 };
+/** An add with less time than this is not tried again. */
+const TRY_MS_MIN = 100;
+
+export interface NewItem {
+  readonly context: QueueContext;
+  readonly folder: Folder;
+  /** The job that the key gets if it has none. */
+  readonly job: NewJob;
+  readonly json: string;
+  readonly id: string | undefined;
+  readonly keepMs: number | undefined;
+  readonly once: true | undefined;
+  /** The item's number in the latest try of its commit, or 0 if its id was taken. */
+  number: number;
+}
+
+export interface Added {
+  readonly id: string;
+  readonly added: boolean;
+}
+
+export function addAtCommit(tx: Attempt, item: NewItem): void {
+  tx.atCommit(writeItems, item, item.folder.prefix);
+}
+
+const writeItems: LateWriter<NewItem> = async (tx, items, { options, tries }) => {
+  const ofKeys = [...new Map(items.map((item) => [item.folder.tail, item])).values()];
+  const isUrgent = tries >= RACE.triesMax;
+  // Without this request the add is only slower, so a refusal, as by a quota, is no reason to fail.
+  const ask = ({ context, folder }: NewItem) =>
+    context.client.put(folder.next, "", { ...options, ttlSeconds: 1 }).catch(() => {});
+  if (isUrgent) await Promise.all(ofKeys.map(ask));
+  const [numbers, areTaken, requests] = await Promise.all([
+    Promise.all(ofKeys.map(async ({ folder: { tail } }) => [tail, numberIn(await tx.get(tail))] as const)),
+    Promise.all(items.map((item) => item.id !== undefined && isTaken(tx, item, item.id))),
+    Promise.all(
+      isUrgent ? [] : ofKeys.map(({ context, folder }) => context.client.get(folder.next, options)),
+    ),
+  ]);
+  if (requests.some((kv) => kv !== null)) return delay(RACE.pauseMs).then(() => false);
+  if (isUrgent) for (const { folder } of ofKeys) tx.delete(folder.next);
+  const lastNumbers = new Map(numbers);
+  const pointers = new Set<string>();
+  const grown = new Map<string, NewItem>();
+  for (const [at, item] of items.entries()) {
+    const { context, folder, id, keepMs, once } = item;
+    const pointer = id === undefined ? null : context.layout.item + id;
+    item.number = 0;
+    if (areTaken[at] === true || (pointer !== null && pointers.has(pointer))) continue;
+    const number = (item.number = (lastNumbers.get(folder.tail) ?? 0) + 1);
+    lastNumbers.set(folder.tail, number);
+    if (!grown.has(folder.tail)) grown.set(folder.tail, item);
+    tx.put(folder.item(number), item.json);
+    if (pointer === null) continue;
+    pointers.add(pointer);
+    const onceUntilMs = once && context.clock.shownMs + (keepMs ?? 0);
+    const note = JSON.stringify({ id, key: folder.key, number, keepMs, onceUntilMs });
+    for (const key of [folder.note(number), pointer]) tx.put(key, note);
+  }
+  for (const [tail, { context, job }] of grown) {
+    tx.put(tail, String(lastNumbers.get(tail)));
+    // This does nothing if the key has its job.
+    tx.enqueue(jobOperation(context, job));
+    context.clock.refreshSoon();
+  }
+  return true;
+};
+
+async function isTaken(
+  tx: Attempt,
+  { context: { clock, layout }, once }: NewItem,
+  id: string,
+): Promise<boolean> {
+  const read = (key: string) => tx.get(key);
+  const [earlier, result] = await Promise.all([findItem(layout, id, read), once && read(layout.result + id)]);
+  if (earlier?.kv || result) return true;
+  // A note without its item shows that a worker of 0.13.0 has run the item, and has kept no result.
+  return once === true && (earlier?.note.onceUntilMs ?? 0) > clock.shownMs;
+}
+
+interface Waiter {
+  readonly item: NewItem;
+  readonly deadlineMs: number;
+  readonly resolve: (added: Added) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** One client's adds to one key, in the order of their calls. Those that wait for a commit share the next one. */
+class Line {
+  /** This includes the adds of the batch. */
+  readonly waiters = new Set<Waiter>();
+  batch: readonly Waiter[] = [];
+  /** A refusal for size does not say which item is the cause, so batches shrink until that item is alone. */
+  #itemsMax = Infinity;
+
+  /** Commits batches until no add waits. */
+  async drain(context: QueueContext, onEmpty: () => void): Promise<void> {
+    for (;;) {
+      await new Promise<void>((resolve) => setImmediate(resolve));
+      if (this.waiters.size === 0) return onEmpty();
+      this.batch = this.#nextBatch(context);
+      await this.#commit(context).catch((error: unknown) => this.#failed(error));
+      this.batch = [];
+    }
+  }
+
+  #nextBatch({ limits }: QueueContext): Waiter[] {
+    const batch: Waiter[] = [];
+    let [operations, bytes] = [limits().operationsInTxn - OPERATIONS.ofKey, limits().frameBytes / 4];
+    for (const waiter of this.waiters) {
+      operations -= waiter.item.id === undefined ? 1 : 1 + OPERATIONS.ofNote;
+      bytes -= waiter.item.json.length;
+      if (batch.length > 0 && (operations < 0 || bytes < 0 || batch.length === this.#itemsMax)) break;
+      batch.push(waiter);
+    }
+    return batch;
+  }
+
+  async #commit(context: QueueContext): Promise<void> {
+    const timeoutMs = Math.max(
+      1,
+      Math.ceil(Math.min(...this.batch.map((one) => one.deadlineMs)) - performance.now()),
+    );
+    // A job that is made without the cluster's time would go to the front of the line.
+    if (context.clock.earliestMs === 0) await refreshWithin(context.clock, { timeoutMs });
+    const write: LateWriter<null> = (late, _, call) => {
+      const wanted = this.batch.filter((waiter) => this.waiters.has(waiter));
+      return writeItems(
+        late,
+        wanted.map(({ item }) => item),
+        call,
+      );
+    };
+    const body = (tx: Attempt): Attempt => (
+      tx.atCommit(write, null, this.batch[0]?.item.folder.prefix ?? ""),
+      tx
+    );
+    const { revision } = await transact(context.stm, body, { timeoutMs, requestMsMin: 0, signal: null });
+    this.#itemsMax = Infinity;
+    for (const waiter of this.batch) {
+      const { folder, id, json, number } = waiter.item;
+      const stored = { key: folder.item(number), createRevision: revision, value: json };
+      this.waiters.delete(waiter);
+      waiter.resolve({ id: id ?? derivedId(context, stored), added: number > 0 });
+    }
+  }
+
+  #failed(error: unknown): void {
+    const isForSize = error instanceof RaftKvError && ["TOO_LARGE", "QUOTA_EXCEEDED"].includes(error.code);
+    if (isForSize && this.batch.length > 1) return void (this.#itemsMax = this.batch.length >>> 1);
+    // The batch had the time of its most urgent add. Once that is over the others go on, unless they may be stored.
+    const late = this.batch.filter(({ deadlineMs }) => deadlineMs < performance.now() + TRY_MS_MIN);
+    const mayGoOn = late.length > 0 && willPass(error) && error.outcomeKnown;
+    for (const waiter of mayGoOn ? late : this.batch) if (this.waiters.delete(waiter)) waiter.reject(error);
+  }
+}
+
+/** The lines of each client by their folders. A client is known by `stm.closed`, which its namespaces share. */
+const linesByClient = new WeakMap<AbortSignal, Map<string, Line>>();
+
+/** Adds an item outside of a transaction. */
+export async function addInLine(item: NewItem, options: RequestOptions): Promise<Added> {
+  const { context, folder } = item;
+  const { closed, prefix, requestTimeoutMs } = context.stm;
+  const timeoutMs = toMilliseconds("timeoutMs", options.timeoutMs, requestTimeoutMs);
+  const lines = linesByClient.get(closed) ?? new Map<string, Line>();
+  const name = prefix + folder.prefix;
+  const line = lines.get(name) ?? new Line();
+  if (!lines.has(name)) void line.drain(context, () => lines.delete(name));
+  linesByClient.set(closed, lines.set(name, line));
+
+  let waiter!: Waiter;
+  const outcome = new Promise<Added>((resolve, reject) => {
+    line.waiters.add((waiter = { item, deadlineMs: performance.now() + timeoutMs, resolve, reject }));
+  });
+  const message = (ms: number): string =>
+    `earlier adds to the key took more than ${ms} ms: nothing was written`;
+  try {
+    return await waitWithin(outcome, { ...options, timeoutMs }, message);
+  } catch (error) {
+    // A batch ends at about this time, and knows whether its items are stored.
+    if (options.signal?.aborted !== true && line.batch.includes(waiter)) return await outcome;
+    throw error;
+  } finally {
+    line.waiters.delete(waiter);
+  }
+}

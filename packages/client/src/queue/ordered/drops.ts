@@ -1,0 +1,165 @@
+// Drops items of an ordered queue without running them: the dead one of a key, or all (C35). Only a dead key loses items
+// in steps, because no worker then moves its head. A removal that is interrupted thus leaves the rest in order.
+import { RaftKvError } from "@raftkv/protocol";
+import { compare, del, get, put } from "../../model/operations.js";
+import type { Operation } from "../../model/operations.js";
+import { toOperation, txn, withAll } from "../../model/txn.js";
+import type { RequestOptions } from "../../options/options.js";
+import type { AddingContext } from "../adding.js";
+import { commitEach, jobDeletions } from "../changes.js";
+import { refreshWithin } from "../clock.js";
+import { found, parsed, prefixed } from "../context.js";
+import type { QueueContext, QueueReader } from "../context.js";
+import { decodeJob, encodeJob } from "../layout.js";
+import { STOPPED, dataOf } from "../observation/job-info.js";
+import {
+  Folder,
+  afterItems,
+  idOf,
+  itemDeletions,
+  itemOf,
+  keyJob,
+  noteIn,
+  numberIn,
+  readCounters,
+  readItem,
+} from "./items.js";
+
+/** A step takes this many operations for the key, and up to `ofItem` for each item. */
+const OPERATIONS = { ofKey: 20, ofItem: 3 };
+
+export interface DropStep {
+  readonly step: Operation;
+  /** The number of items that the step drops. */
+  readonly count: number;
+  /** What the last step of a skip drops. */
+  readonly skipped?: { readonly id: string | null; readonly data: unknown };
+  readonly isLast: boolean;
+}
+
+/**
+ * Returns the next transaction that drops the key's dead item (`isSkip`) or all its items, or null if there is nothing
+ * to drop. It has no effect if the key has changed since it was read.
+ */
+export async function dropStep(
+  source: QueueReader & AddingContext,
+  key: string,
+  isSkip: boolean,
+  options: RequestOptions,
+): Promise<DropStep | null> {
+  const { client, layout } = source;
+  const folder = new Folder(layout, key);
+  const pointer = await client.get(layout.job + key, options);
+  const name = pointer?.text() ?? "";
+  const [entry, { first, head, items, tail }] = await Promise.all([
+    client.get(name === "" ? layout.dead + key : layout.due + name, options),
+    readCounters(source, folder, options),
+  ]);
+  if ((pointer === null && tail === null) || (isSkip && name !== "")) return null;
+  const job = entry === null ? keyJob(key) : decodeJob(entry.value);
+  const isSameJob = compare(layout.job + key).modRevision.equals(pointer?.modRevision ?? 0);
+  if (pointer === null || name !== "") {
+    const dead = encodeJob({ ...job, id: key, failed: 0, error: STOPPED });
+    const burial = [
+      del(layout.due + name),
+      del(layout.delay + name),
+      put(layout.job + key, ""),
+      put(layout.dead + key, dead),
+    ];
+    const isSameFolder = compare(folder.tail).createRevision.equals(tail?.createRevision ?? 0);
+    return { step: toOperation(withAll(txn(), [isSameJob, isSameFolder], burial)), count: 0, isLast: false };
+  }
+  // What has died may be a plain job that has taken the key's id. A skip then drops that, and no item.
+  const data = await dataOf(source, key, job, options);
+  const itemsMax = Math.max(
+    1,
+    Math.floor((source.limits().operationsInTxn - OPERATIONS.ofKey) / OPERATIONS.ofItem),
+  );
+  const count = Math.min(items, isSkip ? Number(data === key) : itemsMax);
+  const reads = Array.from({ length: count }, (_, at) => readNote(source, folder, first + at, options));
+  const deletions = (await Promise.all(reads)).flatMap((item) => itemDeletions(layout, folder, item));
+  const [number, isLast] = [first + count - 1, isSkip || count === items];
+  const sequel = isLast
+    ? [del(layout.dead + key), ...afterItems(source, folder, job, { number, hasMore: count < items, tail })]
+    : [put(folder.head, String(number))];
+  const isSameHead = compare(folder.head).modRevision.equals(head?.modRevision ?? 0);
+  const step = toOperation(withAll(txn(), [isSameJob, isSameHead], [...deletions, ...sequel]));
+  if (!isSkip) return { step, count, isLast };
+  const item = count === 0 ? null : await readItem(source, folder, first, options);
+  const skipped =
+    item === null ? { id: key, data } : { id: idOf(source, item), data: parsed(item.kv?.value) };
+  return { step, count, isLast, skipped };
+}
+
+/** Reads an item's note without the item, which may be large. The key under `item` has the same revision as the item. */
+async function readNote(
+  { client, layout }: QueueReader,
+  folder: Folder,
+  number: number,
+  options: RequestOptions,
+) {
+  const note = await client.get(folder.note(number), options);
+  return itemOf(number, note && (await client.get(layout.item + noteIn(note)?.id, options)), note);
+}
+
+/** Drops the key's dead item, if it has the given id or none is given. */
+export async function skipItem(
+  context: QueueContext,
+  key: string,
+  id: string | undefined,
+  options: RequestOptions,
+) {
+  for (;;) {
+    const plan = await dropStep(context, key, true, options);
+    if (plan === null) return null;
+    const { skipped, step } = plan;
+    if (skipped && id !== undefined && id !== skipped.id) return null;
+    await refreshWithin(context.clock, options);
+    // After a conflict, another caller has skipped or retried the item, and the next one must stay.
+    if ((await commitEach(context, [step], options)) === 0) return null;
+    if (skipped) return skipped;
+  }
+}
+
+/** Drops the key's job and all its items. Returns false if it has neither. */
+export async function removeKey(
+  context: QueueContext,
+  key: string,
+  onProgress: ((removed: number) => void) | null,
+  options: RequestOptions,
+): Promise<boolean> {
+  const atOnce = await removeAtOnce(context, key, options);
+  if (atOnce !== null) onProgress?.(atOnce);
+  for (let removed = 0; atOnce === null;) {
+    const plan = await dropStep(context, key, false, options);
+    if (plan === null) return removed > 0;
+    if ((await commitEach(context, [plan.step], options)) === 0) continue;
+    removed += plan.count;
+    onProgress?.(removed);
+    if (plan.isLast) break;
+  }
+  return true;
+}
+
+/**
+ * Tries to remove a key with deletions alone, which is quick, and works on a full disk. Returns the number of its items,
+ * or null if they are too many, if any may have an id, or if the key has changed.
+ */
+async function removeAtOnce({ client, layout }: QueueContext, key: string, options: RequestOptions) {
+  const folder = new Folder(layout, key);
+  const pointer = await client.get(layout.job + key, options);
+  if (pointer === null) return null;
+  try {
+    const { results, succeeded } = await client
+      .txn()
+      .if(compare(pointer.key).modRevision.equals(pointer.modRevision))
+      .if(compare(prefixed(layout.item)).version.equals(0))
+      .then(get(folder.head), get(folder.tail), del(prefixed(folder.prefix)))
+      .then(...jobDeletions(layout, key, pointer.text()))
+      .commit(options);
+    return succeeded ? numberIn(found(results[1])) - numberIn(found(results[0])) : null;
+  } catch (error) {
+    if (error instanceof RaftKvError && error.code === "TOO_LARGE") return null;
+    throw error;
+  }
+}

@@ -1,0 +1,201 @@
+import { randomBytes } from "node:crypto";
+import { RaftKvError } from "@raftkv/protocol";
+import { invalid } from "../../base/invalid.js";
+import { encodeJson, toSchema } from "../../model/schema.js";
+import type { Schema } from "../../model/schema.js";
+import { NO_OPTIONS, OptionNames } from "../../options/option-names.js";
+import { REQUEST_NAMES, toCallback } from "../../options/options.js";
+import type { RequestOptions } from "../../options/options.js";
+import type { StreamContext } from "../../reading/stream-context.js";
+import { requestOptionsOf } from "../../recipes/recipe-client.js";
+import type { Attempt, Stm } from "../../recipes/stm-attempt.js";
+import { Claims } from "../claims.js";
+import { queueContext } from "../context.js";
+import type { QueueClient, QueueContext } from "../context.js";
+import { currentTrace } from "../observation/diagnostics.js";
+import { timeOf } from "../observation/inspect.js";
+import { readKey } from "../observation/job-info.js";
+import type { JobInfo, JobState } from "../observation/job-info.js";
+import { toKeepMs, toName, toOnce, toRetries } from "../queue-options.js";
+import type { Job, JobHandler, JobOptions, QueueOptions, WorkerOptions } from "../queue-options.js";
+import { Queue, checkedRequestOptions } from "../queue.js";
+import { waitForJob } from "../waiting.js";
+import { Worker } from "../worker/worker.js";
+import { addAtCommit, addInLine } from "./adds.js";
+import type { Added, NewItem } from "./adds.js";
+import { backlogs } from "./backlogs.js";
+import { removeKey, skipItem } from "./drops.js";
+import { Folder, keyJob } from "./items.js";
+
+/** `attempts` and `backoffMs` apply to each item. A key has those of the add that found it empty. */
+export interface OrderedQueueOptions<Input = unknown, Output = Input>
+  extends QueueOptions<Input, Output>, Pick<JobOptions, "attempts" | "backoffMs"> {}
+
+/** These mean the same as for a job. An id is taken for all keys of the queue. */
+export type ItemOptions = Pick<JobOptions, "id" | "keepMs" | "once">;
+
+/** An item as its handler gets it. Its `id` is the same in every attempt. */
+export interface OrderedJob<Data = unknown> extends Job<Data> {
+  readonly key: string;
+}
+
+/** An item that is done, with what its handler has returned, or dead, with its `error`. */
+export type EndedItem<Result = unknown> = Omit<JobInfo, "state" | "result"> &
+  (
+    | { readonly state: "done"; readonly result: Result }
+    | { readonly state: "dead"; readonly result: undefined }
+  );
+
+export interface KeyBacklog {
+  readonly key: string;
+  /** The number of items that are not done. */
+  readonly items: number;
+  /** The state of the first item. It is "stopped" if it has not failed, but needs a `retry` to run. */
+  readonly state: JobState | "stopped";
+  /** The id and data of the first item. The schema has not checked the data. */
+  readonly id: string | null;
+  readonly data: unknown;
+  readonly failures: number;
+  readonly error: string | null;
+}
+
+interface SkipOptions extends RequestOptions {
+  /** Only the item with this id is skipped, which makes the call safe to repeat. */
+  readonly id?: string | undefined;
+}
+
+interface RemoveOptions extends RequestOptions {
+  /** Gets the number of items that are removed so far, after each step. */
+  readonly onProgress?: ((removed: number) => void) | undefined;
+}
+
+const OPTIONS = new OptionNames<OrderedQueueOptions>({ schema: true, attempts: true, backoffMs: true });
+const ITEM_NAMES = { id: true, keepMs: true, once: true } as const;
+const ADD_OPTIONS = new OptionNames<ItemOptions & RequestOptions>({ ...ITEM_NAMES, ...REQUEST_NAMES });
+const SKIP_OPTIONS = new OptionNames<SkipOptions>({ id: true, ...REQUEST_NAMES });
+const REMOVE_OPTIONS = new OptionNames<RemoveOptions>({ onProgress: true, ...REQUEST_NAMES });
+
+type AddArguments = [key: string, data: unknown, options?: (ItemOptions & RequestOptions) | undefined];
+
+/** A queue that runs the items of one key one at a time in commit order, and different keys side by side (C35). */
+export class OrderedQueue<Input = unknown, Output = Input, Result = unknown> {
+  /** The queue as a whole, for `counts`, `status`, `pause`, `resume`, `retryAll`, `queueMetrics`, and `get` of an item. */
+  readonly jobs: Queue<string>;
+  readonly #context: QueueContext;
+  readonly #schema: Schema<Input, Output> | null;
+  readonly #retries: ReturnType<typeof toRetries>;
+
+  /** Use `client.orderedQueue`. */
+  constructor(
+    client: QueueClient,
+    shared: StreamContext,
+    name: string,
+    options: OrderedQueueOptions<Input, Output>,
+  ) {
+    OPTIONS.check("orderedQueue", options);
+    this.jobs = new Queue(client, shared, name, NO_OPTIONS);
+    this.#context = queueContext(client, shared, name);
+    this.#schema = toSchema(options.schema);
+    this.#retries = toRetries(options);
+  }
+
+  /**
+   * Adds an item behind the others of its key, and behind those of this client's earlier calls. `added` is false if the
+   * id is taken. @throws {RaftKvError} INVALID_VALUE, and the errors of `put`.
+   */
+  add(key: string, data: Input, options?: ItemOptions & RequestOptions): Promise<Added>;
+  /** Adds the item when the transaction of `stm` or a handler commits. If its id is taken, the rest still commits. */
+  add(tx: Stm, key: string, data: Input, options?: ItemOptions): Promise<void>;
+  add(...given: AddArguments | [Stm, ...AddArguments]): Promise<Added | void> {
+    if (!isInTransaction(given)) return this.#addAlone(given);
+    const [tx, ...rest] = given;
+    // An error is thrown at once, so that it ends the transaction even if the call is not awaited.
+    addAtCommit(tx as Attempt, this.#newItem(rest));
+    return Promise.resolve();
+  }
+
+  async #addAlone(given: AddArguments): Promise<Added> {
+    return addInLine(this.#newItem(given), requestOptionsOf(given[2] ?? NO_OPTIONS));
+  }
+
+  /** Starts a worker, as `queue.work` does. @throws {RaftKvError} INVALID_ARGUMENT. */
+  work(
+    handler: (job: OrderedJob<Output>, tx: Stm) => Result | void | Promise<Result | void>,
+    options: WorkerOptions = NO_OPTIONS,
+  ): Worker {
+    return new Worker(this.#context, this.#schema, handler as JobHandler, options, { isOrdered: true });
+  }
+
+  /**
+   * Waits until an item with `keepMs` is done or dead, and returns it, as `queue.wait` does.
+   * @throws {RaftKvError} KEY_NOT_FOUND if the item is removed or unknown, and the errors of `queue.wait`.
+   */
+  async wait(id: string, options: RequestOptions = NO_OPTIONS): Promise<EndedItem<Result>> {
+    const request = checkedRequestOptions("wait", options);
+    const item = await waitForJob(this.#context, toName("item's id", id), request, { isItem: true });
+    if (item !== null) return item as EndedItem<Result>;
+    const message = `the queue has no item ${JSON.stringify(id)}: it was removed, has no keepMs, or its keepMs is over`;
+    throw new RaftKvError("KEY_NOT_FOUND", message);
+  }
+
+  /** Returns a key's backlog, or null if it has no items. Fails like `client.get`. */
+  async get(key: string, options: RequestOptions = NO_OPTIONS): Promise<KeyBacklog | null> {
+    const [context, request] = [this.#context, checkedRequestOptions("get", options)];
+    toName("key", key);
+    const [nowMs, claims] = [await timeOf(context, request), await Claims.read(context, request)];
+    const first = await readKey(context, key, { claims, nowMs }, { ...request, revision: claims.revision });
+    const { data, error, failures, itemId: id = null, items } = first;
+    const state = first.state === "dead" && failures === 0 ? "stopped" : first.state;
+    return items === undefined ? null : { key, items, state, id, data, failures, error };
+  }
+
+  /** Lists the keys that have items. Fails like `get`. */
+  async *keys(options: RequestOptions = NO_OPTIONS): AsyncGenerator<KeyBacklog, void, undefined> {
+    const request = checkedRequestOptions("keys", options);
+    for await (const page of backlogs(this.#context, request))
+      for (const { key } of page) yield* [(await this.get(key, request)) ?? []].flat();
+  }
+
+  /** Makes a dead or stopped key go on with its first item. Returns false for any other key. Fails like `put`. */
+  async retry(key: string, options: RequestOptions = NO_OPTIONS): Promise<boolean> {
+    return this.jobs.retry(toName("key", key), options);
+  }
+
+  /** Drops a dead item, and makes its key go on. Returns the item, or null if none is dead. Fails like `put`. */
+  async skip(
+    key: string,
+    options: SkipOptions = NO_OPTIONS,
+  ): Promise<Pick<KeyBacklog, "id" | "data"> | null> {
+    SKIP_OPTIONS.check("skip", options);
+    return skipItem(this.#context, toName("key", key), options.id, requestOptionsOf(options));
+  }
+
+  /**
+   * Removes all items of a key, in several transactions if they are many. Returns false if it has none. A running item's
+   * writes are discarded. Fails like `put`.
+   */
+  async remove(key: string, options: RemoveOptions = NO_OPTIONS): Promise<boolean> {
+    REMOVE_OPTIONS.check("remove", options);
+    const onProgress = toCallback("onProgress", options.onProgress);
+    return removeKey(this.#context, toName("key", key), onProgress, requestOptionsOf(options));
+  }
+
+  #newItem(given: AddArguments): NewItem {
+    const [key, data, options = NO_OPTIONS as ItemOptions] = given;
+    if ((given as unknown[])[3] !== undefined)
+      throw invalid("add() takes (key, data, options), or tx before those");
+    ADD_OPTIONS.check("add", options);
+    const context = this.#context;
+    const [keepMs, json] = [toKeepMs(options.keepMs ?? 0), encodeJson(data, this.#schema)];
+    const folder = new Folder(context.layout, toName("key", key));
+    // Only an item with a note can be found again, and a note needs its id before the commit.
+    const madeId = keepMs === undefined ? undefined : randomBytes(16).toString("hex");
+    const id = options.id === undefined ? madeId : toName("item's id", options.id);
+    const job = keyJob(key, this.#retries, { item: 1, trace: currentTrace(context.name) });
+    return { context, folder, job, json, id, keepMs, once: toOnce(options), number: 0 };
+  }
+}
+
+function isInTransaction(given: readonly unknown[]): given is [Stm, ...AddArguments] {
+  return typeof (given[0] as Partial<Attempt> | null)?.atCommit === "function";
+}
