@@ -11,4 +11,4 @@ resources:
 images:
   - name: raftkv
     newName: registry.example.org/raftkv
-    newTag: 0.13.0
+    newTag: 0.14.0

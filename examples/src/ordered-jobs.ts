@@ -1,7 +1,8 @@
-// Delivers each tenant's events in order, and then waits for the job that sends a report. Ann's first delivery fails
-// once, and only she waits for it. Run it against a cluster:
+// Delivers each tenant's events in order. Ann's first delivery fails once, and only she waits for it. Then a request that
+// is sent twice makes one posting. Run it against a cluster:
 //
 //     node examples/dist/ordered-jobs.js 127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403
+import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "raftkv";
 
@@ -18,9 +19,13 @@ const schema = {
   },
 } as const;
 
+interface Posting {
+  readonly cents: number;
+}
+
 const client = await connect({ endpoints });
 const hooks = client.orderedQueue("hooks", { schema });
-const mail = client.queue<{ to: string }>("reports");
+const ledger = client.orderedQueue<Posting, Posting, { receipt: string }>("ledger");
 
 try {
   await client.delete({ prefix: "delivered/" });
@@ -50,10 +55,17 @@ try {
   for (const tenant of TENANTS)
     console.log(`${tenant} is done:${(await client.get(`delivered/${tenant}`))?.text()}`);
 
-  mail.work((job) => `sent to ${job.data.to}`);
-  const { id } = await mail.add({ to: "ops@example.com" }, { keepMs: 60_000 });
-  const job = await mail.wait(id, { timeoutMs: 30_000 });
-  console.log(`the report is ${job?.state}: ${String(job?.result)}`);
+  ledger.work(({ data, key }) => ({ receipt: `${data.cents} cents to ${key}` }));
+  const [requestId, posting] = [randomUUID(), { cents: 100 }];
+  for (const request of ["the request", "its repetition"]) {
+    const { id, added } = await ledger.add("account-7", posting, {
+      id: requestId,
+      keepMs: 86_400_000,
+      once: true,
+    });
+    const { result } = await ledger.wait(id);
+    console.log(`${request} is ${added ? "added" : "known"}: ${result?.receipt}`);
+  }
 } finally {
   await client.close();
 }

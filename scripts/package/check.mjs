@@ -68,7 +68,7 @@ const WAYS = {
     },
   },
   released: {
-    title: "the tarball by npm; the examples of 0.12.0 and their test",
+    title: "the tarball by npm; the examples of 0.13.0 and their test",
     async check(shell, { tarballs }) {
       await installStep(["npm", "install", tarballs[0]], shell);
       await tryReleasedPrograms(shell);

@@ -5,7 +5,7 @@ import { TSC } from "../build.mjs";
 import { manifestOf } from "../install.mjs";
 import { installStep, step } from "./steps.mjs";
 
-const RELEASED_COMMIT = "927fa45b8ea0a4d2dad0ef205c24861ab04b3af6";
+const RELEASED_COMMIT = "2974fe609cdab75d60971cf9e1631fb603cda338";
 
 const STRICT = {
   target: "es2023",
@@ -63,7 +63,7 @@ export async function tryTypes(shell, examples = "examples") {
   await step(["node", "--test", "dist/counter.test.js"], { ...shell, expected: /pass [1-9]/ });
 }
 
-/** Does the same with the examples of 0.12.0, from git's history. */
+/** Does the same with the examples of 0.13.0, from git's history. */
 export async function tryReleasedPrograms(shell) {
   const archive = join(shell.cwd, "released.tar");
   await step(["git", "archive", `--output=${archive}`, RELEASED_COMMIT, "examples/src"]);

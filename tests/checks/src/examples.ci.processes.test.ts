@@ -25,7 +25,7 @@ describe("the examples", () => {
     ["work-queue", /30 jobs finished, 30 results, 0 jobs left\n$/],
     [
       "ordered-jobs",
-      /ann: Error: the shop is closed\n(?:.*\n)*(?:(?:ann|bob|zoë) is done: order pay ship\n){3}the report is done: sent to ops@example.com\n$/,
+      /ann: Error: the shop is closed\n(?:.*\n)*(?:(?:ann|bob|zoë) is done: order pay ship\n){3}the request is added: (100 cents to account-7)\nits repetition is known: \1\n$/,
     ],
     ["config-watcher", /the last one of \d+ is color=green\n$/],
     [

@@ -13,7 +13,7 @@ import { Trial } from "./jobs/trial.js";
 import type { Outcome, Place } from "./jobs/trial.js";
 import { RELEASES } from "./releases.js";
 
-const RELEASE = RELEASES[11];
+const RELEASE = RELEASES[12];
 const SCRIPTS_AT_ONCE = 4;
 const TOOLS = "script -qec 'timeout 30 setsid flock /dev/null true' /dev/null";
 

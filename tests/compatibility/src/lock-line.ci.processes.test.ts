@@ -9,7 +9,7 @@ import type { Build } from "./build.js";
 import { releasedBuild, whyNoReleasedBuild } from "./from-history.js";
 import { RELEASES } from "./releases.js";
 
-const RELEASE = RELEASES[11];
+const RELEASE = RELEASES[12];
 const HOLDERS = [1, 2, 3, 5, 12, Infinity, Infinity];
 
 interface Step {

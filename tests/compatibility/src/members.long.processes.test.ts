@@ -77,7 +77,7 @@ async function startMixed(released: Build) {
   };
 }
 
-for (const release of RELEASES.filter(({ version }) => ["0.10.0", "0.12.0"].includes(version)))
+for (const release of RELEASES.filter(({ version }) => ["0.10.0", "0.13.0"].includes(version)))
   describe(`a cluster that mixes ${release.version} with today's build (R41)`, () => {
     let released: Build;
 

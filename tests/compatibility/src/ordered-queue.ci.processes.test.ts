@@ -1,4 +1,4 @@
-// Runs examples/src/ordered-queue.ts of 0.12.0, from git's history, on that release's client and beside today's class.
+// Shares an ordered queue with the last release, and with examples/src/ordered-queue.ts of 0.12.0, from git's history.
 import { execFileSync } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -58,5 +58,33 @@ describe(`the ordered queue that a program has copied from ${RELEASE.version} (C
       [1, 3, 4],
       [1, 2, 3, 4],
     ]);
+  });
+});
+
+describe(`an ordered queue that is shared with ${RELEASES[12].version} (C35)`, () => {
+  it("delivers each side's items unchanged and in order, under the same ids", async function () {
+    skipFor(this, whyNoReleasedBuild(RELEASES[12]));
+    const { connect } = await (await releasedBuild(RELEASES[12])).load("@raftkv/client");
+    const nodes = await startCluster({ nodes: 1 });
+    const client = await nodes.connect();
+    const today = client.orderedQueue<number>("hooks");
+    const released = closeWithTest(await connect({ endpoints: nodes.endpoints })).orderedQueue<number>(
+      "hooks",
+    );
+    const once = { id: "request", keepMs: 3_600_000, once: true };
+    for (const queue of [released, today]) {
+      const { id } = await today.add("a", 1);
+      await released.add("a", 2);
+      if (queue === released) await today.add("a", 3, once);
+      else await released.add("a", 3);
+      const seen: { data: number; id: string }[] = [];
+      const worker = queue.work(({ data, id }) => void seen.push({ data, id }));
+      await until("the key has ended", async () => (await today.get("a")) === null);
+      await worker.close();
+      expect(seen.map(({ data }) => data)).to.deep.equal([1, 2, 3]);
+      expect([seen[0]?.id, seen[2]?.id === once.id]).to.deep.equal([id, false]);
+      expect((await today.add("a", 3, once)).added, "the request runs once").to.equal(false);
+      expect(await today.jobs.counts()).to.deep.equal({ waiting: 0, delayed: 0, active: 0, dead: 0 });
+    }
   });
 });

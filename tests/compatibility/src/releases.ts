@@ -8,6 +8,7 @@ export interface Release {
   readonly storeFormat: number;
   readonly logFormat: number;
   readonly queueLayout: string | null;
+  readonly hasOrderedQueues?: true;
 }
 
 export const RELEASES = [
@@ -94,6 +95,14 @@ export const RELEASES = [
     storeFormat: 7,
     logFormat: 14,
     queueLayout: "v1",
+  },
+  {
+    version: "0.13.0",
+    commit: "2974fe609cdab75d60971cf9e1631fb603cda338",
+    storeFormat: 7,
+    logFormat: 14,
+    queueLayout: "v1",
+    hasOrderedQueues: true,
   },
 ] as const satisfies readonly Release[];
 

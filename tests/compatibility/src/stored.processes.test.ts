@@ -24,6 +24,7 @@ import { readContents } from "./stored/contents.js";
 import type { Contents } from "./stored/contents.js";
 import { withImported } from "./stored/imported.js";
 import type { Imported } from "./stored/imported.js";
+import { expectItemsGoOn } from "./stored/items.js";
 import { expectJobsGoOn } from "./stored/jobs.js";
 import { exchange } from "./stored/raw-frames.js";
 import { prepareSingleNode, serving } from "./stored/single-node.js";
@@ -219,6 +220,10 @@ function storedTests(release: Release): void {
         await withClient(restarted, (client) => expectConsumerGoesOn(client, UNCONSUMED_AT_END));
     });
 
+    if (release.hasOrderedQueues)
+      it("has its ordered items, and a worker runs each once and in order (C35)", async () =>
+        withClient(await ensureRunning(), expectItemsGoOn));
+
     if (release.queueLayout !== null)
       it("has its jobs in every state, and a worker runs each once @long", async () =>
         withClient(await ensureRunning(), expectJobsGoOn));
@@ -239,6 +244,7 @@ function storedTests(release: Release): void {
         if (expected.snapshot.more !== null)
           await withClient(node.endpoint, (client) => expectConsumerGoesOn(client, UNCONSUMED_IN_SNAPSHOT));
         if (release.queueLayout !== null) await withClient(node.endpoint, expectJobsGoOn);
+        if (release.hasOrderedQueues) await withClient(node.endpoint, expectItemsGoOn);
       } finally {
         await node.close();
       }
@@ -252,5 +258,6 @@ function storedTests(release: Release): void {
       expectStreamsAndExpiries(more, expected.imported.more);
       await expectConsumerGoesOn(client, UNCONSUMED_AT_END);
       if (release.queueLayout !== null) await expectJobsGoOn(client);
+      if (release.hasOrderedQueues) await expectItemsGoOn(client);
     }));
 }

@@ -30,7 +30,7 @@ const OPTIONS = {
   workloads: option.list("run these workloads instead of the seed's", []),
   faults: option.list("cause these faults instead of the seed's, or none", []),
   released: option.flag(
-    "give the queue producers and workers of 0.12.0 too, and `sharing` a client of 0.10.0, built from git's history",
+    "give the queue producers and workers of 0.13.0 too, and `sharing` a client of 0.10.0, built from git's history",
   ),
   mutant: option.text("put in the bug whose description contains this text", null),
   jobs: option.integer("threads", availableParallelism(), 1, 64),

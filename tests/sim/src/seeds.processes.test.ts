@@ -65,7 +65,7 @@ describe("The simulator of whole nodes", function () {
       .and.equal(tracesOf(await firstRun()).at(-1));
   });
 
-  it("finds no fault in a queue that it shares with 0.12.0 (C17 to C19) @long", async function () {
+  it("finds no fault in a queue that it shares with 0.13.0 (C17 to C19) @long", async function () {
     if (!hasReleasedClient()) this.skip();
     const seeds = ["--from", from, "--seeds", 3, "--jobs", 1];
     const { code, output } = await run("main.js", "--whole", "--workloads", "queue", "--released", ...seeds);

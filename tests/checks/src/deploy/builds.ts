@@ -7,7 +7,7 @@ import { TRUST_FILE, digestOf } from "./machines/layers.js";
 import type { Layers } from "./machines/layers.js";
 import type { Steps } from "./steps.js";
 
-export const PREVIOUS = RELEASES[11];
+export const PREVIOUS = RELEASES[12];
 
 /** No image registry is asked, so the machines' own Debian with Node.js stands in for the Dockerfile's base image. */
 const BUILD_IMAGE = `export BUILDAH_FORMAT=docker BUILDAH_ISOLATION=chroot; mount -t tmpfs none /run; cd /clone

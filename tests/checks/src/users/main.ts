@@ -42,7 +42,7 @@ async function check(settings: Settings, names: readonly string[]): Promise<bool
   const unknown = names.find((name) => !Object.hasOwn(PARTS, name));
   if (unknown !== undefined) throw new UsageError(`there is no part "${unknown}"`);
   const chosen = names.length === 0 ? Object.keys(PARTS) : names;
-  const obstacle = chosen.includes("upgrade") ? whyNoReleasedBuild(RELEASES[11]) : null;
+  const obstacle = chosen.includes("upgrade") ? whyNoReleasedBuild(RELEASES[12]) : null;
   let passed = true;
   for (const name of chosen.filter((one) => one !== "upgrade" || obstacle === null)) {
     try {

@@ -13,7 +13,7 @@ const PAUSE_MS = 200;
 
 /** Upgrades a released cluster node by node and enables authentication, while clients with logins keep writing. */
 export async function checkUpgrade(log: (line: string) => void): Promise<void> {
-  const released = await releasedBuild(RELEASES[11]);
+  const released = await releasedBuild(RELEASES[12]);
   const nodes = await planCluster({ ...AS_DEPLOYED, nodes: 3, env: LIGHT_NODES });
   const clients: Client[] = [];
   const writers: PutLoad[] = [];

@@ -10,6 +10,7 @@ import type { Release } from "../releases.js";
 import type { Expected, Shown, UnconfirmedWrite } from "./carried.js";
 import { readContents } from "./contents.js";
 import { withImported } from "./imported.js";
+import { writeItems } from "./items.js";
 import { writeJobs } from "./jobs.js";
 import { exchange } from "./raw-frames.js";
 import { prepareSingleNode, serving } from "./single-node.js";
@@ -63,6 +64,7 @@ export async function writeStored(build: Build, release: Release, folder: string
     await splitCatalog(client, "m");
     if (build.hasStreams) await writeBeforeCheckpoint(client, endpoint);
     if (release.queueLayout !== null) await writeJobs(client);
+    if (release.hasOrderedQueues) await writeItems(client);
     const inCheckpoint = await writeUnconfirmed(build, endpoint, "in the checkpoint");
     const saved = await show();
     const file = join(folder, "saved.snap");

@@ -23,7 +23,7 @@ export interface RunArguments {
   readonly oneAddress?: boolean;
   /** Whether the members use TLS with each other. */
   readonly tls?: boolean;
-  /** Whether the `queue` workload also has producers and workers of 0.12.0. */
+  /** Whether the `queue` workload also has producers and workers of 0.13.0. */
   readonly released?: boolean;
   /** Whether the run goes on even if the machine is overloaded. */
   readonly isPatient?: boolean;
@@ -152,7 +152,7 @@ export function addRunCommand(parser: Argv, run: (arguments_: RunArguments | Rou
         .option("released", {
           type: "boolean",
           describe:
-            "the queue and the locks also have clients of 0.12.0, and `sharing` of 0.10.0, built from git's history",
+            "the queue and the locks also have clients of 0.13.0, and `sharing` of 0.10.0, built from git's history",
         })
         .option("seed", {
           type: "string",

@@ -3,7 +3,7 @@ import { releasedBuild, whyNoReleasedBuild } from "@raftkv/compatibility/from-hi
 import { RELEASES } from "@raftkv/compatibility/releases";
 import type { Release } from "@raftkv/compatibility/releases";
 
-const RELEASE = RELEASES[11];
+const RELEASE = RELEASES[12];
 /** 0.10.0 is the last release whose locks have one holder. */
 export const UNSHARING = RELEASES[9];
 

@@ -13,7 +13,7 @@ export interface Stage {
   readonly random: Random;
   /** A process's maximum pause between two operations. */
   readonly pauseMs: number;
-  /** The client library of 0.12.0, if the run is to use it beside the current one. */
+  /** The client library of 0.13.0, if the run is to use it beside the current one. */
   readonly released?: Library | undefined;
   /** The client library of 0.10.0, the last without `holders`, on the same condition. */
   readonly unsharing?: Library | undefined;
