@@ -95,6 +95,8 @@ export class Frontend {
   readonly #rootReset: RootReset;
   readonly #kvRoutes: KvRoutes;
   readonly #probeListeners: ProbeListener[] = [];
+  /** Whether a client was told of no leader while this node led but did not serve, as when a new cluster opens. */
+  #hasHiddenLeader = false;
 
   constructor(frontend: FrontendOptions) {
     const { authority, formation, group, logger, onFailed, options, serving, timings, whyNot } = frontend;
@@ -154,7 +156,9 @@ export class Frontend {
     const leader = (): LeaderHint | null => {
       const hint = group()?.leader ?? null;
       // A halted group remembers that it led. A client behind a load balancer would believe that, and never move on.
-      return hint?.name === options.name && serving() === null ? null : hint;
+      if (hint?.name !== options.name || serving() !== null) return hint;
+      this.#hasHiddenLeader = true;
+      return null;
     };
     const dispatcher = new NativeDispatcher({
       isDrill: formation.record.isDrill === true,
@@ -280,6 +284,10 @@ export class Frontend {
 
   /** Publishes the newly applied entries. Watch events are sent with the replies of the same event-loop turn. */
   applied(): void {
+    if (this.#hasHiddenLeader && this.#options.serving() !== null) {
+      this.#hasHiddenLeader = false;
+      this.native.reportLeader(this.#options.group()?.leader ?? null);
+    }
     if (!this.service.leads) this.address.scheduler.appliedAsFollower();
     this.holders.look();
     this.watches.applied();

@@ -212,4 +212,22 @@ describe("a cluster that is restored from one backup again and again (B9)", () =
         await Promise.all([eager.close(), client.close()]);
       }
     }));
+
+  it("tells the clients that have waited for it of its leader", () =>
+    simulate({ nodes: 3, settings }, async (cluster) => {
+      const first = await cluster.connect();
+      await first.put("kept", "value");
+      await backedUp(cluster);
+      await first.close();
+      restartEmpty(cluster, ...cluster.names);
+      const clients = [await cluster.connect({ timeoutMs: 120_000 })];
+      const leader = await firstLeader(cluster);
+      clients.push(await cluster.connect({ timeoutMs: 60_000, endpoints: [cluster.endpoint(leader)] }));
+      const mirrors = await Promise.all(clients.map((client) => client.mirror({ prefix: "" })));
+      await pause(10_000);
+      expect(mirrors.map(({ connected, size }) => [connected, size])).to.deep.equal([
+        [true, 1],
+        [true, 1],
+      ]);
+    }));
 });
