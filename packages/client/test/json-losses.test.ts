@@ -11,8 +11,6 @@ class Money {
   }
 }
 
-class Price extends Money {}
-
 /** This is how a compiler writes a private field for an older target. */
 const TEXTS = new WeakMap<object, string>();
 class Secret {
@@ -24,7 +22,10 @@ class Secret {
 class Point {
   x = 1;
   get far(): boolean {
-    return this.#isBeyond(9);
+    return this.#isBeyond(this.#limit);
+  }
+  get #limit(): number {
+    return 9;
   }
   #isBeyond(limit: number): boolean {
     return this.x > limit;
@@ -42,7 +43,10 @@ describe("encodeJson", () => {
       ["NaN", Object(Number.NaN)],
       ["NaN", { toJSON: () => Number.NaN }],
       ["-Infinity", -Infinity],
-      ["invalid Date", new Date(Number.NaN)],
+      ["invalid date", new Date(Number.NaN)],
+      ["invalid date", runInNewContext("new Date(NaN)")],
+      ["invalid date", { valueOf: () => Number.NaN, toJSON: () => null }],
+      ["invalid date", { valueOf: () => Number.NaN, toJSON: () => "Invalid date" }],
       ["symbol", Symbol("a")],
       ["Map", { toJSON: () => new Map() }],
       ["Promise", Promise.resolve()],
@@ -51,8 +55,7 @@ describe("encodeJson", () => {
       ["RegExp", /a/],
       ["Uint16Array", new Uint16Array(2)],
       ["URLSearchParams", new URLSearchParams("a=b")],
-      ["Money", new Money()],
-      ["Money", new Price()],
+      ["Secret", new (class extends Secret {})()],
       ["Secret", new Secret()],
     ];
     for (const [kind, field] of lossy)
@@ -66,39 +69,14 @@ describe("encodeJson", () => {
     const kept = [
       [{}, [], null, Object.create(null), runInNewContext("({ a: {}, b: [new Date()] })")],
       [new Date(), undefined, { a: undefined, method() {} }, Buffer.from("a")],
+      [
+        new Money(),
+        { toJSON: () => null },
+        { toJSON: () => "PT1S", valueOf: () => expect.fail("as Temporal") },
+      ],
       [new Point(), new Filters(), new URL("http://a"), Object.assign(new Money(), { toJSON: () => 4711 })],
     ];
     expect(encodeJson(kept, null)).to.equal(JSON.stringify(kept));
-  });
-});
-
-describe("private fields", () => {
-  it("are found as a compiler writes them, unless they are static", () => {
-    const __classPrivateFieldGet = (owner: object): unknown => TEXTS.get(owner);
-    class Compiled {
-      id = 1;
-      get balance(): unknown {
-        return __classPrivateFieldGet(this);
-      }
-    }
-    class Counted {
-      static #count = 0;
-      id = Counted.next();
-      static next(): number {
-        return (this.#count += 1);
-      }
-    }
-    class Numbered {
-      static #ids = 0;
-      #id = (Numbered.#ids += 1);
-      name = "a";
-      equals(other: Numbered): boolean {
-        return other.#id > 0;
-      }
-    }
-    expect(() => encodeJson(new Numbered(), null)).to.throw("private fields");
-    expect(() => encodeJson(new Compiled(), null)).to.throw("private fields");
-    expect(encodeJson(new Counted(), null)).to.equal('{"id":1}');
   });
 });
 

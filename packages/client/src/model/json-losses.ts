@@ -1,8 +1,5 @@
 // Finds what JSON.stringify and JSON.parse would silently empty or change.
 
-/** Caches `hasPrivateFields` by prototype. */
-const PRIVATE_FIELDS = new WeakMap<object, boolean>();
-
 /**
  * Describes the first part of `value` whose content JSON does not keep, or returns null. `undefined` and methods have no
  * content. `given` must have a JSON form, and so no cycle.
@@ -11,9 +8,8 @@ const PRIVATE_FIELDS = new WeakMap<object, boolean>();
 export function lossIn(given: unknown, callsToJson: boolean, field: string | number = ""): string | null {
   let value = given;
   if (typeof value === "object" && value !== null && hasToJson(value)) {
-    if (value instanceof Date && value.toJSON === Date.prototype.toJSON)
-      return Number.isNaN(value.getTime()) ? described(field, "an invalid Date") : null;
-    if (!callsToJson || Buffer.isBuffer(value)) return null;
+    if (isInvalidDate(value)) return described(field, "an invalid date, or the like: its valueOf() is NaN");
+    if (!callsToJson || value.toJSON === Date.prototype.toJSON || Buffer.isBuffer(value)) return null;
     value = value.toJSON(String(field));
   }
   if (typeof value !== "object" || value === null) {
@@ -42,44 +38,31 @@ function hasToJson(value: object): value is { toJSON(field: string): unknown } {
   return typeof (value as { readonly toJSON?: unknown }).toJSON === "function";
 }
 
+/** Luxon, Day.js and Moment mark an invalid date as `Date` does. Temporal has none, and its `valueOf` throws. */
+function isInvalidDate(value: object): boolean {
+  try {
+    return Number.isNaN(value.valueOf());
+  } catch {
+    return false;
+  }
+}
+
 /** Names an instance of a class whose content is not all in its public fields, or returns null. */
 function hiddenKind(value: object, tag: string): string | null {
   if (tag === "Promise") return "a Promise, so an await may be missing";
   if (value instanceof Error) return `an Error of the class ${value.constructor.name}`;
   if (tag !== "Object" && tag !== "Module") return `a ${tag}`;
-  const isEmpty = Object.keys(value).length === 0;
-  // The last prototype is Object's, of which each vm context has its own.
-  for (let type = prototypeOf(value); type !== null && prototypeOf(type) !== null; type = prototypeOf(type)) {
-    const ofClass = `an object of the class ${type.constructor.name}`;
-    if (hasPrivateFields(type)) return `${ofClass}, which has private fields and no toJSON()`;
-    // Without any public field, the getters of a class must take their content from elsewhere.
-    if (isEmpty && Object.values(Object.getOwnPropertyDescriptors(type)).some((one) => "get" in one))
-      return `${ofClass}, which has getters, but neither a public field nor toJSON()`;
-  }
+  if (Object.keys(value).length > 0) return null;
+  // Without any public field, the getters of a class must take their content from elsewhere. The last prototype is
+  // Object's, of which each vm context has its own.
+  for (let type = prototypeOf(value); type !== null && prototypeOf(type) !== null; type = prototypeOf(type))
+    if (Object.values(Object.getOwnPropertyDescriptors(type)).some((one) => "get" in one))
+      return `an object of the class ${type.constructor.name}, which has getters, but neither a public field nor toJSON()`;
   return null;
 }
 
 function prototypeOf(value: object): object | null {
   return Object.getPrototypeOf(value) as object | null;
-}
-
-/**
- * Only the source of a class shows its private fields, or a compiler's helpers for them. A private method is called, and
- * holds no content.
- */
-function hasPrivateFields(type: object): boolean {
-  const isOfInstance = (source: string): boolean => {
-    const namesAt = (pattern: RegExp) => [...source.matchAll(pattern)].map(([, name]) => name);
-    const statics = namesAt(/\bstatic\s+(?:async\s+|[gs]et\s+|\*\s*)*(#[\w$]+)/g);
-    const isOwn = (name?: string): boolean => !statics.includes(name);
-    return (
-      /_(?:classPrivateField|_private(?:Get|Set))/.test(source) ||
-      namesAt(/\w\.(#[\w$]+)(?![\w$(])/g).some(isOwn)
-    );
-  };
-  const has = PRIVATE_FIELDS.get(type) ?? isOfInstance(String(type.constructor));
-  PRIVATE_FIELDS.set(type, has);
-  return has;
 }
 
 function described(field: string | number, kind: string): string {
