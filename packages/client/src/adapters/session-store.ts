@@ -113,6 +113,7 @@ class Sessions {
   readonly #prefix: string;
   readonly #defaultLifetimeMs: number;
   readonly #origins = new WeakMap<object, Origin>();
+  #hasWarned = false;
 
   constructor(client: Client, prefix: string, defaultLifetimeMs: number) {
     this.#client = client;
@@ -145,8 +146,7 @@ class Sessions {
     const key = this.#keyOf(id);
     const origin = this.#originOf(session, key);
     const lifetimeMs = this.#lifetimeMsOf(session);
-    const { failure, text } = encodeAnyway(session);
-    const write = put(key, text, { ttlSeconds: toTtlSeconds(lifetimeMs) });
+    const write = put(key, this.#encodeAnyway(session), { ttlSeconds: toTtlSeconds(lifetimeMs) });
     const { results } = await this.#client
       .txn<string>()
       .if(...(origin === null ? [] : [compare(key).createRevision.equals(origin.createRevision)]))
@@ -154,7 +154,24 @@ class Sessions {
       .commit();
     const savedKv = results[1]?.kind === "get" ? results[1].kv : null;
     if (savedKv !== null) this.#setOrigin(session, savedKv, lifetimeMs);
-    if (failure !== null) throw failure;
+  }
+
+  /**
+   * Returns the session's JSON even if that changes a value, and warns once. express-session saves after it has begun
+   * to answer, so an error would cut the answer short, and drop a login that the user was told of.
+   */
+  #encodeAnyway(session: SessionData): string {
+    try {
+      return encode(session);
+    } catch (error) {
+      const { cause, message } = error as Error;
+      // With a cause, the session has no JSON form at all.
+      if (METADATA in session || cause !== undefined) throw error;
+      if (!this.#hasWarned)
+        process.emitWarning(`a session is stored, but ${message}`, { code: "RAFTKV_LOSSY_JSON" });
+      this.#hasWarned = true;
+      return JSON.stringify(session);
+    }
   }
 
   /**
@@ -260,19 +277,4 @@ function encode(session: SessionData): ReturnType<typeof encodeJson> {
 
 function decode({ key, value }: KeyValue<string>): SessionData {
   return decodeJson<SessionData>(value, null, `the session in ${JSON.stringify(key)}`);
-}
-
-/**
- * Returns the session's JSON even if that changes a value, together with the error. express-session saves after it has
- * answered, so a refusal would silently drop a login that the user was told of.
- */
-function encodeAnyway(session: SessionData): { readonly text: string; readonly failure: Error | null } {
-  try {
-    return { text: encode(session), failure: null };
-  } catch (error) {
-    const failure = error as Error;
-    // With a cause, the session has no JSON form at all.
-    if (METADATA in session || failure.cause !== undefined) throw failure;
-    return { text: JSON.stringify(session), failure };
-  }
 }

@@ -9,6 +9,7 @@ import express from "express";
 import session from "express-session";
 import type { Session, SessionData, Store } from "express-session";
 import { realCluster } from "../support/real-cluster.js";
+import { warningsOf } from "../support/warnings.js";
 
 declare module "express-session" {
   interface SessionData {
@@ -47,10 +48,12 @@ describe("sessionStore", () => {
   const keys = async () => (await real.client.getRange({ prefix })).entries.map(({ key }) => key);
   const remainingMs = async () => (await real.client.timeToLive((await keys())[0]!))?.remainingMs;
 
-  it("keeps a login beside a field that JSON would change, and reports that field", async () => {
+  it("keeps a login beside a field that JSON would change, and warns once in place of failing the request", async () => {
     const store = newStore();
-    const failure = await store.set({ ...sessionOf("alice"), cart: [1, NaN] }).catch((error) => error);
-    expect(failure).to.include({ code: "INVALID_VALUE" });
+    const save = () => store.set({ ...sessionOf("alice"), cart: [1, NaN] });
+    const warnings = await warningsOf(() => save().then(save));
+    expect(warnings).to.have.length(1);
+    expect(warnings[0]).to.contain("NaN");
     expect(await store.load()).to.deep.include({ user: "alice", cart: [1, null] });
   });
 
