@@ -14,6 +14,7 @@ import type { GetOptions, RequestOptions } from "../options/options.js";
 import type { RangeOptions } from "../kv/range-query.js";
 import { decodeJson, encodeJson, toSchema } from "../model/schema.js";
 import type { Schema } from "../model/schema.js";
+import { jsonOf, withUntouched } from "../model/untouched.js";
 
 type Client = KeyValueClient & {
   stm<Result>(body: StmBody<Result>, options?: RequestOptions): Promise<Result>;
@@ -52,6 +53,8 @@ export interface JsonInTransaction<Input, Output> {
 const PAGE_LIMIT = 100;
 const PAGE_OPTIONS = ["prefix", "after", "limit", "order", "timeoutMs", "signal", "consistency"];
 const JSON_OPTIONS = new OptionNames<JsonOptions>({ prefix: true, schema: true });
+/** For each transaction, the stored bytes of the keys whose values a schema has altered as it read them. */
+const ALTERED = new WeakMap<Stm, Map<string, Uint8Array>>();
 
 /** The JSON values under a prefix. Besides the errors of the client's calls, every method can fail with INVALID_VALUE. */
 export class JsonValues<Input = unknown, Output = Input> {
@@ -95,7 +98,7 @@ export class JsonValues<Input = unknown, Output = Input> {
 
   /**
    * Atomically replaces a value with the result of `change`, and returns that result. As in `stm`, `change` runs again
-   * after a conflict. The key keeps its TTL or lease.
+   * after a conflict. The key keeps its TTL or lease, and what `change` has not touched stays as it is stored.
    */
   update(
     name: string,
@@ -105,9 +108,9 @@ export class JsonValues<Input = unknown, Output = Input> {
     return this.#client.stm(async (tx) => {
       const key = this.#keyOf(name);
       const kv = await tx.get(key);
-      const value = await change(kv === null ? null : this.#decode(kv));
+      const value = await change(kv === null ? null : this.#decodeIn(tx, kv));
       refuseRounding(kv);
-      tx.put(key, encodeJson(value, this.#schema), { keepTtl: kv !== null });
+      tx.put(key, this.#encodeIn(tx, key, value), { keepTtl: kv !== null });
       return value;
     }, options);
   }
@@ -121,19 +124,22 @@ export class JsonValues<Input = unknown, Output = Input> {
     return {
       get: async (name) => {
         const kv = await tx.get(this.#keyOf(name));
-        return kv === null ? null : this.#decode(kv);
+        return kv === null ? null : this.#decodeIn(tx, kv);
       },
       put: (name, value, fields = NO_OPTIONS) => {
         const key = this.#keyOf(name);
         refuseRounding(tx.reads.get(Buffer.from(key).toString("latin1")) ?? null);
-        const json = encodeJson(value, this.#schema);
+        const json = this.#encodeIn(tx, key, value);
         // A value that moves to another key takes its rounded ids along.
         if (/(?<![\w."])(?:\d{16}|\d{10,}\.\d)|\de\+/.test(json))
           for (const read of tx.reads.values())
             refuseRounding(read, (number) => json.includes(String(Number(number))));
         tx.put(key, json, this.#withKey(name, fields));
       },
-      delete: (name) => tx.delete(this.#keyOf(name)),
+      delete: (name) => {
+        ALTERED.get(tx)?.delete(this.#keyOf(name));
+        tx.delete(this.#keyOf(name));
+      },
     };
   }
 
@@ -212,6 +218,18 @@ export class JsonValues<Input = unknown, Output = Input> {
   #withKey<Options extends object>(name: string, options: Options): Options {
     if (options === NO_OPTIONS || !isRecordOf(Object(options) as object, name)) return options;
     return { ...options, key: this.#keyOf(name) };
+  }
+
+  #decodeIn(tx: Stm, kv: KeyValue<string>): Output {
+    const value = this.#decode(kv);
+    if (this.#schema === null || jsonOf(value) === kv.text()) ALTERED.get(tx)?.delete(kv.key);
+    else ALTERED.set(tx, (ALTERED.get(tx) ?? new Map<string, Uint8Array>()).set(kv.key, kv.value));
+    return value;
+  }
+
+  #encodeIn(tx: Stm, key: string, value: Input): string {
+    const [json, stored] = [encodeJson(value, this.#schema), ALTERED.get(tx)?.get(key)];
+    return stored === undefined || this.#schema === null ? json : withUntouched(stored, json, this.#schema);
   }
 
   #decode({ key, value }: KeyValue<string>): Output {
