@@ -2,6 +2,7 @@ import type { RaftKvError } from "@raftkv/protocol";
 import { nextTurn } from "@raftkv/base/timers";
 import { toBytes } from "../base/bytes.js";
 import type { Bytes } from "../base/bytes.js";
+import { invalid } from "../base/invalid.js";
 import { limitMetUnder, reportLimitsUnder } from "../base/met-limits.js";
 import { OutageWarning } from "../base/outage-warning.js";
 import { whenAborted } from "../base/when-aborted.js";
@@ -222,6 +223,11 @@ export class Registration {
     for (;;) {
       const { entries, revision } = await client.getRange({ start: key, end: keyAfter(key) }, { signal });
       const [kv] = entries;
+      // The key would be deleted with the lease. Once it has been this instance's, a put on it is only a disturbance.
+      if (kv?.lease === 0 && this.#takesBelow === Infinity)
+        throw invalid(
+          "the key holds a value without a lease, which register() would destroy: delete it first",
+        );
       if (kv !== undefined && kv.lease !== 0 && kv.lease !== lease.id && kv.lease >= this.#takesBelow) {
         this.#giveWay();
         return revision;

@@ -108,12 +108,24 @@ describe("a registration (C24)", () => {
   it("warns once of a check that keeps throwing, and of a value that it has replaced", () =>
     alone(async (client, cluster) => {
       const warnings = warningsOf(cluster);
-      const { revision } = await client.put("data", "precious");
       await client.register("data", "", TTL);
+      const { revision } = await client.put("data", "by hand");
       await client.register("key", "", { ...TTL, health: () => Promise.reject(new Error("a bug")) });
       await pause(30_000);
       expect(warnings).to.have.length(2);
       expect(warnings.join()).to.contain(`revision ${revision} has`).and.contain("a bug");
+    }));
+
+  it("refuses a key that holds a value without a lease, also if it becomes healthy only later", () =>
+    alone(async (client) => {
+      await client.put("key", "precious");
+      expect(await codeOf(client.register("key", "", TTL))).to.equal("INVALID_ARGUMENT");
+      let checks = 0;
+      const late = await client.register("key", "", { ...TTL, health: () => (checks += 1) > 1 });
+      await pause(10_000);
+      expect(late.registered).to.equal(false);
+      await late.close();
+      expect((await client.get("key"))?.text()).to.equal("precious");
     }));
 
   it("moves on to a cluster that has replaced its own, in its namespace, unless the client names its cluster", () =>
