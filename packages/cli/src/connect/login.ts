@@ -109,7 +109,9 @@ export function dataInput(argv: LoginArguments, context: Context): Readable {
 
 /** Appends advice on how to log in from the command line to an UNAUTHENTICATED message. */
 export function withLoginHint(code: string, message: string): string {
-  return code === "UNAUTHENTICATED" ? `${message}; log in with --user, or RAFTKV_USER` : message;
+  return code === "UNAUTHENTICATED"
+    ? `${message}; a login by password takes --user, or RAFTKV_USER`
+    : message;
 }
 
 function passwordFileOf(argv: LoginArguments, context: Context): ReturnType<typeof flagOrVariable> {

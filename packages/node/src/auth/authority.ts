@@ -18,7 +18,7 @@ import { Login, OwnLogin, loginOfOrigin, originOfSocket } from "./login.js";
 import { shownName, storedName } from "./names.js";
 import type { AccessLevel } from "./needs.js";
 import { Passwords } from "./passwords/passwords.js";
-import { BEHIND, NOT_CURRENT, WRONG_PASSWORD } from "./refusals.js";
+import { BEHIND, NOT_CURRENT, WRONG_PASSWORD, toldTo } from "./refusals.js";
 import { claimedNumber, issueTicket, userOfTicket } from "./tickets.js";
 import { TokensInUse } from "./tokens-in-use.js";
 
@@ -198,7 +198,7 @@ export class Authority implements Authenticator {
   refusalOf(login: Login, need: AccessLevel): RequestRefusal | null {
     const refusal = this.authorize(login, need);
     if (refusal !== null) this.audit.refused(login, refusal);
-    return refusal;
+    return refusal && toldTo(login, refusal);
   }
 
   /** Like `refusalOf`, but does not log. A node without a store has no data to protect, so it allows everything. */

@@ -13,7 +13,7 @@ export class Login {
   /** The user's number if a password or ticket authenticated the user, otherwise 0. */
   readonly proven: number;
   /** The common name of a verified client certificate, encoded by `storedName`. */
-  readonly #commonName: string | null;
+  readonly commonName: string | null;
   /** Whether that certificate is a member's, which logs in as root unless it names a user (A13). */
   readonly #isMember: boolean;
   #anonymous: Login | null = null;
@@ -21,14 +21,14 @@ export class Login {
   constructor(address: string, proven: number, certified: string | null = null, isMember = false) {
     this.address = address;
     this.proven = proven;
-    this.#commonName = certified;
+    this.commonName = certified;
     this.#isMember = isMember;
   }
 
   /** A key that is equal for two logins only if they identify the same user. */
   get proof(): number | string {
     // No stored name has a character above U+00FF.
-    return this.#isMember ? `\u0100${this.#commonName ?? ""}` : (this.#commonName ?? this.proven);
+    return this.#isMember ? `\u0100${this.commonName ?? ""}` : (this.commonName ?? this.proven);
   }
 
   /**
@@ -42,7 +42,7 @@ export class Login {
 
   /** Returns the user's number, or 0 if anonymous. A certificate maps to the current user with the certified name. */
   numberIn(users: UsersView | null): number {
-    const named = this.#commonName === null ? null : users?.named(this.#commonName);
+    const named = this.commonName === null ? null : users?.named(this.commonName);
     return (named ?? (this.#isMember ? users?.named(ROOT) : null))?.number ?? this.proven;
   }
 }

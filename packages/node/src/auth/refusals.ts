@@ -1,7 +1,9 @@
 import type { Refused } from "@raftkv/fsm";
 import type { RequestRefusal } from "../base/refusals.js";
 import { unavailable } from "../base/refusals.js";
-import { quoted } from "./names.js";
+import { shellWord } from "../base/visible-text.js";
+import type { Login } from "./login.js";
+import { quoted, shownName } from "./names.js";
 
 export const NO_LOGIN: RequestRefusal = {
   code: "UNAUTHENTICATED",
@@ -31,6 +33,14 @@ const LACKS: Readonly<Record<string, string>> = {
   readStream: "read the stream",
   writeStream: "write the stream",
 };
+
+/** Tells the holder of a certificate which user is missing. */
+export function toldTo({ commonName }: Login, refusal: RequestRefusal): RequestRefusal {
+  if (refusal.code !== "UNAUTHENTICATED" || commonName === null) return refusal;
+  const name = shownName(commonName);
+  const advice = `add it as root, with \`raftkv user add ${shellWord(name)} --no-password\``;
+  return { ...refusal, message: `the certificate's user ${quoted(name)} does not exist: ${advice}` };
+}
 
 export function isDenial(code: string): boolean {
   return code === "UNAUTHENTICATED" || code === "PERMISSION_DENIED";

@@ -27,7 +27,7 @@ import { clearTimeout, performance, setTimeout, type Timer } from "@raftkv/base/
 import { clientLabel, processLabel } from "../auth/client-label.js";
 import { loginOfOrigin } from "../auth/login.js";
 import type { Login } from "../auth/login.js";
-import { isDenial } from "../auth/refusals.js";
+import { isDenial, toldTo } from "../auth/refusals.js";
 import { overloaded } from "../base/refusals.js";
 import type { RequestRefusal } from "../base/refusals.js";
 import type { ClientTraffic } from "../metrics/client-traffic.js";
@@ -366,7 +366,7 @@ export class ClientConnection implements Requester, InboxOwner, ThrottledSocket,
 
   refused(requestId: number, refusal: RequestRefusal): void {
     if (isDenial(refusal.code)) this.#host.dispatcher.authority.audit.refused(this.login, refusal);
-    this.answer(refusalReply(requestId, refusal), 0);
+    this.answer(refusalReply(requestId, toldTo(this.login, refusal)), 0);
   }
 
   /** Runs the periodic liveness check, and drops the connection if the client has been silent for too long. */

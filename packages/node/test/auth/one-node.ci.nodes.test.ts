@@ -83,6 +83,15 @@ describe("a single node with authentication on", () => {
     });
   });
 
+  it("tells the holder of a certificate without a user which user to add", () =>
+    withCertificates(async () => {
+      const client = await RawClient.greeted(nodes.endpoint("n1"), clientTls("server"));
+      const answers = [await client.one(REQUESTS.range), await client.one(REQUESTS.put)];
+      const page = await getSecurely(nodes.endpoint("n1"), "/v1/status?hash=true", clientTls("server"));
+      for (const answer of [...answers, page])
+        expect(JSON.stringify(answer)).to.match(/user add .raftkv test/);
+    }));
+
   it("does not fall back on the certificate's user after a failed login as another user (A5)", async () => {
     const ticket = await ticketOfRoot();
     const altered = `${ticket.slice(0, -8)}AAAAAAAA`;
