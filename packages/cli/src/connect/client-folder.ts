@@ -2,16 +2,12 @@
 import { join } from "node:path";
 import type { Context } from "@raftkv/base/command";
 import { usageError } from "@raftkv/base/command";
+import { CLIENT_FILES, endpointsInFile } from "@raftkv/client/endpoints";
 import { fileArgument } from "../input/directory-argument.js";
 import { readTextFile } from "../input/files/text-file.js";
 
 export const CLIENT_DIR = "RAFTKV_CLIENT_DIR";
-export const CLIENT_FILES = {
-  endpoints: "endpoints",
-  ca: "ca.pem",
-  cert: "cert.pem",
-  key: "key.pem",
-} as const;
+export { CLIENT_FILES };
 
 type World = Pick<Context, "cwd" | "env">;
 
@@ -24,7 +20,7 @@ export function clientFile(world: World, file: keyof typeof CLIENT_FILES): strin
 /** Reads the folder's list of endpoints, without comments. @throws {CliError} USAGE. */
 export function readEndpoints(path: string): string {
   try {
-    return readTextFile(path).replaceAll(/#.*/g, "").trim();
+    return endpointsInFile(readTextFile(path));
   } catch (error) {
     const { code = "EIO" } = error as NodeJS.ErrnoException;
     throw usageError(

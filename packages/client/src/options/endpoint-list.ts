@@ -19,6 +19,17 @@ export interface EndpointList {
   readonly saysPlain: boolean;
 }
 
+/** The files of a client's folder from `raftkv setup`. */
+export const CLIENT_FILES = {
+  endpoints: "endpoints",
+  ca: "ca.pem",
+  cert: "cert.pem",
+  key: "key.pem",
+} as const;
+
+/** Returns the list in the text of such a folder's `endpoints`, without its comments. */
+export const endpointsInFile = (text: string): string => text.replaceAll(/#.*/g, "").trim();
+
 /** A node serves HTTP and WebSocket on the same port, so both schemes are accepted. */
 const SCHEME = /^(?:http|ws)(s?):\/\//i;
 

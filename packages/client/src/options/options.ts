@@ -7,6 +7,7 @@ import { toBytes } from "../base/bytes.js";
 import { OptionNames, refuseUnknownFields } from "./option-names.js";
 import type { NamesOf } from "./option-names.js";
 import { toDialSettings } from "./dial-options.js";
+import { withClientDir } from "./tls-options.js";
 import type { SecureDial, TlsOptions } from "./tls-options.js";
 
 export interface ConnectOptions {
@@ -16,6 +17,8 @@ export interface ConnectOptions {
    * `--endpoints` and RAFTKV_ENDPOINTS.
    */
   readonly endpoints: readonly string[];
+  /** A client's folder from `raftkv setup`, which supplies `endpoints` and `tls`. Renewed certificates are picked up. */
+  readonly clientDir?: string | undefined;
   /** Enables TLS for all nodes. A function is called for each new connection, which allows rotating certificates. */
   readonly tls?: TlsOptions | (() => TlsOptions) | undefined;
   /** The user to log in as. It may be set before the user exists or authentication is enabled. */
@@ -81,6 +84,7 @@ export interface DeleteOptions extends RequestOptions {
 
 const CONNECT_OPTIONS = new OptionNames<GivenConnectOptions>({
   endpoints: true,
+  clientDir: true,
   tls: true,
   user: true,
   password: true,
@@ -139,7 +143,7 @@ export interface Settings {
 
 /** `connect` also accepts the endpoints as a single string, as read from an environment variable. */
 export type GivenConnectOptions = Omit<ConnectOptions, "endpoints"> & {
-  readonly endpoints: ConnectOptions["endpoints"] | string;
+  readonly endpoints?: ConnectOptions["endpoints"] | string | undefined;
 };
 
 export function toSettings(options: GivenConnectOptions): Settings {
@@ -148,7 +152,9 @@ export function toSettings(options: GivenConnectOptions): Settings {
   if (typeof options === "object" && options !== null && !Array.isArray(options))
     CONNECT_OPTIONS.check("connect", options);
   const given = options as GivenConnectOptions | null | undefined;
-  const dial = toDialSettings(given?.endpoints, given?.tls ?? null);
+  const clientDir = given?.clientDir ?? null;
+  const target = clientDir === null ? given : withClientDir(toText("clientDir", clientDir), options);
+  const dial = toDialSettings(target?.endpoints, target?.tls ?? null);
   const { clusterId = null, clientName = `raftkv-client-${process.pid}` } = options;
   return {
     ...dial,

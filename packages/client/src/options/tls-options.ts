@@ -5,7 +5,9 @@ import { isUint8Array } from "node:util/types";
 import { RaftKvError } from "@raftkv/protocol";
 import { trusting, wholeCertificates } from "@raftkv/protocol/pem";
 import type { Bytes } from "../base/bytes.js";
+import { CLIENT_FILES, endpointsInFile } from "./endpoint-list.js";
 import { refuseUnknownFields } from "./option-names.js";
+import type { GivenConnectOptions } from "./options.js";
 
 /** The TLS settings of a client. Certificates and keys are PEM contents, not file names. */
 export interface TlsOptions {
@@ -55,6 +57,25 @@ export function toSecureDial(tls: TlsOptions | (() => TlsOptions)): () => Secure
       lastWarnedReason = reason;
     }
     return dial;
+  };
+}
+
+/** Adds what a folder from `raftkv setup` has to the options, which take precedence. Each connection rereads its files. */
+export function withClientDir(clientDir: string, { endpoints, tls }: GivenConnectOptions) {
+  // These modules are loaded only now, because importing them would slow down the start of every program.
+  const folder = process.getBuiltinModule("node:path").resolve(clientDir);
+  const read = (file: keyof typeof CLIENT_FILES): string => {
+    try {
+      return process.getBuiltinModule("node:fs").readFileSync(`${folder}/${CLIENT_FILES[file]}`, "utf8");
+    } catch (cause) {
+      const message = `clientDir must be a folder such as raftkv-setup/clients/root: ${(cause as Error).message}`;
+      throw new RaftKvError("INVALID_ARGUMENT", message, { cause });
+    }
+  };
+  const given = () => (typeof tls === "function" ? tls() : tls);
+  return {
+    endpoints: endpoints ?? endpointsInFile(read("endpoints")),
+    tls: () => ({ ca: read("ca"), cert: read("cert"), key: read("key"), ...given() }),
   };
 }
 

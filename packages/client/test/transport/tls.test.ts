@@ -1,8 +1,9 @@
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { connect } from "@raftkv/client";
 import type { ConnectOptions, TlsOptions } from "@raftkv/client";
 import { expect } from "chai";
-import { PATIENCE_MS, until } from "@raftkv/kit";
+import { PATIENCE_MS, closeWithTest, temporaryDirectory, until } from "@raftkv/kit";
 import { toSecureDial } from "../../dist/options/tls-options.js";
 import { FakeNode, followingScript, servingScript } from "../support/fake-node.js";
 import type { FakeNodeOptions } from "../support/fake-node.js";
@@ -129,6 +130,27 @@ describe("a client over TLS", () => {
       await until("it is asked again", () => asked > before);
       expect(await client.get("k")).to.equal(null);
     }
+  });
+
+  it("takes its endpoints and certificates from a client's folder, and reads renewed ones", async () => {
+    const [node, clientDir] = [await leader(), temporaryDirectory()];
+    const write = (name: string, data: Buffer | string) => writeFileSync(join(clientDir, name), data);
+    write("endpoints", `\uFEFF# the nodes\r\nhttps://${node.address} # n1\r\n`);
+    write("ca.pem", CA);
+    write("cert.pem", pem("client"));
+    const incomplete = await failure(connect({ clientDir }), "INVALID_ARGUMENT");
+    expect(incomplete.message).to.contain("key.pem");
+    await failure(connect({ clientDir: "" }), "INVALID_ARGUMENT");
+
+    write("key.pem", pem("client-key"));
+    const misnamed = connect({ clientDir, tls: { serverName: "other.example" } });
+    await failure(misnamed, "TLS_FAILED");
+    const client = await connect({ clientDir });
+    closeWithTest(client);
+    expect(await client.get("k")).to.equal(null);
+    write("ca.pem", pem("other-ca"));
+    node.cut();
+    await until("the new CA is in use", () => client.get("k", { timeoutMs: 100 }).then(() => false, Boolean));
   });
 
   for (const [what, tls] of Object.entries({

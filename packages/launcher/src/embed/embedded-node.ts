@@ -66,11 +66,11 @@ class Embedded implements EmbeddedNode {
   async client(options: Omit<ConnectOptions, "endpoints"> = {}): Promise<Client> {
     this.#requireOpen();
     const { endpoints, tls } = this.#plan;
-    const tlsOption = tls === null ? {} : { tls: () => readTls(tls) };
+    const tlsOption = tls === null || options.clientDir ? {} : { tls: () => readTls(tls) };
     const client = await connectOnly(
       { ...tlsOption, ...options, endpoints },
       (welcome) => whyForeign(this.#plan, this.#isUp, welcome),
-      { isMember: options.tls === undefined },
+      { isMember: options.tls === undefined && !options.clientDir },
     );
     const close = client.close.bind(client);
     // A service that opens and closes many clients must not accumulate them here.
