@@ -21,9 +21,9 @@ const events = client.stream("events");
  * A stand-in for an external service. It is outside the transaction, so a crash can cause a second call. It must
  * recognize the duplicate by its id, as payment and mail services do with an idempotency key.
  */
-const mails = new Map<number, string>();
-function sendMail(id: number, text: string): void {
-  if (mails.has(id)) console.log(`mail ${id} was sent before`);
+const mails = new Map<string, string>();
+function sendMail(id: string, text: string): void {
+  if (mails.has(id)) console.log(`the mail "${text}" was sent before`);
   else mails.set(id, text);
 }
 
@@ -41,7 +41,7 @@ function work(crashAt: number | null): Promise<void> {
   return events.consume(
     "mailer/position",
     async (record, tx) => {
-      sendMail(record.seq, record.text());
+      sendMail(record.id, record.text());
       if (record.seq === crashAt) throw new Error(`the worker crashes behind mail ${record.seq}`);
       const sent = Number((await tx.get("mailer/sent"))?.text() ?? 0);
       tx.put("mailer/sent", String(sent + 1));

@@ -34,12 +34,33 @@ describe("durableStreams: reads", () => {
     const old = offsetOf(await site.send("PUT", "log", TEXT));
     await site.send("DELETE", "log");
     const tail = offsetOf(await site.send("PUT", "log", TEXT, "new"));
-    // An offset ends in a sequence number. The first message has 1, so the tail is 2 here.
-    for (const offset of [old, tail.replace(/2$/, "3")]) {
+    // An offset has a sequence number. The first message has 1, so the tail is 2 here.
+    for (const offset of [old, tail.replace(/2(?=_\d+$)/, "3")]) {
       for (const live of ["", "&live=sse", "&live=long-poll"])
         expect(await failureOf(site.send("GET", `log?offset=${offset}${live}`))).to.equal("410 OFFSET_GONE");
     }
-    expect(await site.status("GET", `log?offset=${tail.replace(/2$/, "0")}`)).to.equal(400);
+    expect(await site.status("GET", `log?offset=${tail.replace(/2(?=_\d+$)/, "0")}`)).to.equal(400);
+  });
+
+  it("gives each place one offset, which sorts, and takes it with its own timestamp or without any", async () => {
+    const site = new Site(node.client);
+    const offsets = [offsetOf(await site.send("PUT", "log", TEXT))];
+    const events = await site.follow("log");
+    for (const body of ["a", "b"]) offsets.push(offsetOf(await site.send("POST", "log", TEXT, body)));
+    await until("the clock has moved on", () => Date.now() > Number(offsets[2]?.split("_")[2]) + 5);
+    for (const method of ["GET", "POST", "HEAD", "GET"])
+      expect(offsetOf(await site.send(method, "log", CLOSE)), method).to.equal(offsets[2]);
+    await until("the events have ended", () => events.hasEnded);
+    expect(events.payloads("control").at(-1)).to.contain(offsets[2]);
+    expect(offsets.toSorted()).to.deep.equal(offsets);
+    // The first handler has the records in its memory, and the second reads them from the cluster.
+    for (const reader of [site, new Site(node.client)])
+      for (const [at, offset] of offsets.entries()) {
+        const bare = offset.replace(/_\d+$/, "");
+        for (const given of [offset, bare])
+          expect(await reader.text(`log?offset=${given}`)).to.equal("ab".slice(at));
+        expect(await failureOf(reader.send("GET", `log?offset=${bare}_1`))).to.equal("410 OFFSET_GONE");
+      }
   });
 
   it("reads a long stream in pages, and reports the closure only on the last", async () => {

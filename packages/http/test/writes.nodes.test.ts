@@ -65,7 +65,7 @@ describe("durableStreams: writes", () => {
       { ...producer(3, 0), ...CLOSE, "stream-seq": "x" },
       "hi",
     );
-    expect(offsetOf(closed)).to.equal(`${id}_0000000000000002`);
+    expect(offsetOf(closed)).to.match(new RegExp(`^${id}_0000000000000002_\\d{13}$`));
     const { entries } = await node.client.namespace("http-streams/").getRange({ prefix: "" });
     expect(
       entries.filter(({ key }) => /^(paths|state)/.test(key)).map((kv) => [kv.key, kv.text()]),
@@ -184,7 +184,7 @@ describe("durableStreams: writes", () => {
     ];
     await site.send("PUT", "log", JSON_TYPE, " [ ] ");
     const appended = await site.send("POST", "log", JSON_TYPE, ` [ ${messages.join(" ,\n")}\t]\n`);
-    expect(offsetOf(appended)).to.match(/_0+7$/);
+    expect(offsetOf(appended)).to.match(/_0+7_/);
     for (const wrong of ["[]", "[1,]", "\ufeff1", Buffer.from([0x22, 0xff, 0x22])])
       expect(await site.status("POST", "log", JSON_TYPE, wrong)).to.equal(400);
     expect(await site.text("log")).to.equal(`[${messages.join(",")}]`);

@@ -33,7 +33,10 @@ describe("the examples", () => {
       /three: anna bert cleo anna bert cleo\n.*stopped:( bert| cleo){6}\n.*crashed:( cleo){6}\n$/,
     ],
     ["transfer", /together they have 300, as they had at first\n$/],
-    ["outbox", /crashes behind mail 4\nmail 4 was sent before\n10 orders paid, 10 mails sent, 10 counted\n$/],
+    [
+      "outbox",
+      /crashes behind mail 4\nthe mail "order 5 is paid" was sent before\n10 orders paid, 10 mails sent, 10 counted\n$/,
+    ],
   ];
   for (const [name, said] of examples) {
     it(`${name} runs against a cluster and does what it says${name === "hello" ? "" : " @long"}`, async () => {

@@ -34,12 +34,19 @@ export class StreamRecord {
   readonly headers: RecordHeaders;
   /** The body. It shares its buffer with the other records of the same append. */
   readonly body: Uint8Array;
+  readonly #revision: number;
 
-  constructor(seq: number, timestampMs: number, headers: RecordHeaders, body: Uint8Array) {
+  constructor(seq: number, timestampMs: number, headers: RecordHeaders, body: Uint8Array, revision = 0) {
     this.seq = seq;
     this.timestampMs = timestampMs;
     this.headers = headers;
     this.body = body;
+    this.#revision = revision;
+  }
+
+  /** An idempotency key. No later record of a stream of this name has it, not even after a restore, which repeats `seq`. */
+  get id(): string {
+    return `${this.seq}-${this.timestampMs}-${this.#revision}`;
   }
 
   /** Decodes the body as UTF-8. Invalid bytes become U+FFFD. */
@@ -61,6 +68,8 @@ export interface Part {
   readonly headers: number;
   readonly timestampMs: number | null;
 }
+
+type Chunk = { readonly key: Bytes; readonly value: Uint8Array; readonly modRevision?: number };
 
 const NO_HEADERS: RecordHeaders = Object.freeze({});
 const NO_PAIRS: StreamRecordBytes["headers"] = [];
@@ -115,10 +124,10 @@ function toPairs(headers: RecordHeaders): StreamRecordBytes["headers"] {
 }
 
 /** Decodes the chunk that starts at sequence number `seq`. @throws {ProtocolError} if the value is not a chunk. */
-export function recordsOf(seq: number, value: Uint8Array): StreamRecord[] {
+export function recordsOf(seq: number, { modRevision, value }: Chunk): StreamRecord[] {
   const { records, timestampMs } = decodeChunk(value);
   return records.map(
-    ({ body, headers }, at) => new StreamRecord(seq + at, timestampMs, headersOf(headers), body),
+    ({ body, headers }, at) => new StreamRecord(seq + at, timestampMs, headersOf(headers), body, modRevision),
   );
 }
 
@@ -143,11 +152,11 @@ export function isChunkKey(key: Bytes): boolean {
 }
 
 /** Decodes the records in an entry from a range or watch. Returns null if the entry is not a stream chunk. */
-export function recordsOfKey(kv: { readonly key: Bytes; readonly value: Uint8Array }): StreamRecord[] | null {
+export function recordsOfKey(kv: Chunk): StreamRecord[] | null {
   const parsed = parseChunkKey(toBytes("key", kv.key));
   if (parsed === null) return null;
   try {
-    return recordsOf(parsed.seq, kv.value);
+    return recordsOf(parsed.seq, kv);
   } catch {
     // A key that was written before streams existed may have this form by chance.
     return null;

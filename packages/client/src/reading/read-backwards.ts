@@ -24,7 +24,7 @@ export async function* backwardPages(
       // The records of a page are consecutive, because trimming removes only the oldest chunks. Subtracting their
       // number from `to` therefore gives the sequence number of the oldest record in the page.
       for (const kv of chunks)
-        for (const record of recordsOf(seqOf(kv), kv.value).reverse())
+        for (const record of recordsOf(seqOf(kv), kv).reverse())
           if (record.seq >= from && record.seq < to) page.push(record);
       to -= page.length;
       source.progressed();

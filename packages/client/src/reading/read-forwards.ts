@@ -124,7 +124,7 @@ export class ForwardReader {
     const to = Math.min(view.stream.next, this.#endSeq, this.#nextRecordSeq + this.#source.plan.limit);
     for await (const chunks of this.#source.pages(view, this.#nextChunkSeq, this.#isAtEnd ? 0 : to)) {
       const page: StreamRecord[] = [];
-      const isContiguous = chunks.every((kv) => this.#addChunk(page, recordsOf(seqOf(kv), kv.value)));
+      const isContiguous = chunks.every((kv) => this.#addChunk(page, recordsOf(seqOf(kv), kv)));
       if (page.length > 0) yield page;
       if (!isContiguous) return;
     }
@@ -203,7 +203,7 @@ export class ForwardReader {
 function decodeOnce(kv: KeyValue): readonly StreamRecord[] {
   let records = decodedChunks.get(kv);
   if (records === undefined) {
-    records = recordsOf(seqOf(kv), kv.value);
+    records = recordsOf(seqOf(kv), kv);
     decodedChunks.set(kv, records);
   }
   return records;

@@ -101,8 +101,8 @@ async function* livePages(
     }
     const waitMs = Math.ceil(Math.min(checkAtMs, endAtMs) - performance.now()) + 1;
     page = await (page.isUpToDate
-      ? pages.wait(entry, page.next, Math.max(1, waitMs), signal)
-      : pages.read(entry, page.next));
+      ? pages.wait(entry, page, Math.max(1, waitMs), signal)
+      : pages.read(entry, page));
     yield page;
   }
 }
@@ -164,8 +164,9 @@ function encodeLaterPage(page: Page, read: LiveRead): Buffer {
   return hasNews ? encodePage(page, read) : KEEP_ALIVE;
 }
 
-function encodePage({ isFinal, isUpToDate, messages, next }: Page, { cursor, entry }: LiveRead): Buffer {
-  const offset = formatOffset(entry.id, next);
+function encodePage(page: Page, { cursor, entry }: LiveRead): Buffer {
+  const { isFinal, isUpToDate, messages } = page;
+  const offset = formatOffset(entry.id, page);
   const control = {
     streamNextOffset: offset,
     ...(isFinal ? { streamClosed: true } : { streamCursor: cursor }),

@@ -3,7 +3,7 @@ import { randomInt } from "node:crypto";
 import { HttpError, badRequest } from "../errors.js";
 import type { Incoming, ReplyHeaders } from "../exchange.js";
 import { FIRST_SEQ } from "../store/layout.js";
-import type { ProducerValue } from "../store/layout.js";
+import type { Position, ProducerValue } from "../store/layout.js";
 import { TTL_SECONDS_MAX } from "../store/paths.js";
 import type { Configuration } from "../store/paths.js";
 
@@ -11,7 +11,7 @@ import type { Configuration } from "../store/paths.js";
 const STORED_LENGTH_MAX = 256;
 const MEDIA_TYPE = /^[\w!#$%&'*+.^`|~-]+\/[\w!#$%&'*+.^`|~-]+[ \t]*(?:;[\t -~]*)?$/;
 const TIMESTAMP = /^(\d{4}-\d\d-(\d\d))T(?:[01]\d|2[0-3]):\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:\d\d)$/i;
-const OFFSET = /^([0-9a-f]{32})_(\d{16})$/;
+const OFFSET = /^([0-9a-f]{32})_(\d{16})(?:_(\d{1,15}))?$/;
 /**
  * A cursor is a number that a live reader echoes in its next URL, to get past caches. It counts the intervals since
  * `epochMs`. If the echoed cursor is not behind, it is advanced by up to `jitterMax` intervals, which is an hour.
@@ -77,23 +77,23 @@ function isTimestamp(text: string): boolean {
   return date !== undefined && new Date(date).getUTCDate() === Number(day) && !Number.isNaN(Date.parse(text));
 }
 
-/** An offset has a fixed width, so that the offsets of a stream sort as text. */
-export function formatOffset(id: string, seq: number): string {
-  return `${id}_${String(seq).padStart(16, "0")}`;
+/** The sequence number has a fixed width, so that the offsets of a stream sort as text. */
+export function formatOffset(id: string, { next, timestampMs }: Position): string {
+  return `${id}_${String(next).padStart(16, "0")}${timestampMs === null ? "" : `_${timestampMs}`}`;
 }
 
-/** Returns the sequence number in an offset of the stream `id`. */
-export function parseOffset(offset: string, id: string): number {
-  const [, ownId, digits] = OFFSET.exec(offset) ?? [];
+/** Returns the position in an offset of the stream `id`. */
+export function parseOffset(offset: string, id: string): Position {
+  const [, ownId, digits, time] = OFFSET.exec(offset) ?? [];
   const seq = Number(digits);
   if (!Number.isSafeInteger(seq) || seq < FIRST_SEQ)
     throw badRequest("the offset must be -1, now, or an offset that this server has sent");
   if (ownId !== id) throw new HttpError(410, "OFFSET_GONE", "the offset belongs to another stream");
-  return seq;
+  return { next: seq, timestampMs: time === undefined ? null : Number(time) };
 }
 
-export function positionHeaders(id: string, seq: number, isFinal: boolean): ReplyHeaders {
-  return { "stream-next-offset": formatOffset(id, seq), ...(isFinal ? { "stream-closed": "true" } : {}) };
+export function positionHeaders(id: string, at: Position, isFinal: boolean): ReplyHeaders {
+  return { "stream-next-offset": formatOffset(id, at), ...(isFinal ? { "stream-closed": "true" } : {}) };
 }
 
 /** Returns a cursor beyond the one that the client echoed, so that no cache can answer its next request. */

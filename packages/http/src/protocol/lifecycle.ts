@@ -2,6 +2,7 @@
 // another request has changed that path meanwhile, and `retryConflicts` then repeats it.
 import { HttpError } from "../errors.js";
 import type { Incoming, Reply, ReplyHeaders } from "../exchange.js";
+import type { Position } from "../store/layout.js";
 import { retryConflicts } from "../store/paths.js";
 import type { Configuration, Entry, Paths } from "../store/paths.js";
 import { configurationOf, mediaType, positionHeaders } from "./headers.js";
@@ -51,7 +52,7 @@ async function describeEntry(paths: Paths, entry: Entry): Promise<Reply | null> 
   return tail === null ? null : { status: 200, headers: metadata(entry, entry.id, tail), body: null };
 }
 
-function metadata(configuration: Configuration, id: string, tail: number): ReplyHeaders {
+function metadata(configuration: Configuration, id: string, tail: Position): ReplyHeaders {
   const { closed, contentType, expiresAt, ttlSeconds } = configuration;
   return {
     "content-type": contentType,

@@ -35,10 +35,10 @@ export async function read(
   const isLongPoll = live === "long-poll";
   const mustWait = isLongPoll && first.messages.length === 0 && !first.isFinal;
   const page = mustWait
-    ? await sources.pages.wait(entry, first.next, waitMsOf(entry, sources.idleMs), request.signal)
+    ? await sources.pages.wait(entry, first, waitMsOf(entry, sources.idleMs), request.signal)
     : first;
-  const { isFinal, isUpToDate, messages, next } = page;
-  const headers: Record<string, string> = { ...positionHeaders(entry.id, next, isFinal) };
+  const { isFinal, isUpToDate, messages } = page;
+  const headers: Record<string, string> = { ...positionHeaders(entry.id, page, isFinal) };
   if (isUpToDate) headers["stream-up-to-date"] = "true";
   if (cursor !== null && !isFinal) headers["stream-cursor"] = cursor;
   if (isLongPoll && messages.length === 0) return { status: 204, headers, body: null };
@@ -54,7 +54,7 @@ export async function read(
 }
 
 function etagOf({ id }: Entry, page: Page): string {
-  return `"${id}:${page.next - page.messages.length}:${page.next}:${stateAfter(page)}"`;
+  return `"${id}:${page.next - page.messages.length}:${page.next}:${page.timestampMs}:${stateAfter(page)}"`;
 }
 
 function stateAfter({ isFinal, isUpToDate }: Page): string {
@@ -76,6 +76,6 @@ async function firstPage(
   const entry = await paths.use(path);
   if (offset !== END)
     return [entry, await pages.read(entry, offset === START ? null : parseOffset(offset, entry.id))];
-  const next = await paths.tail(entry);
-  return next === null ? null : [entry, { messages: [], next, isUpToDate: true, isFinal: entry.closed }];
+  const tail = await paths.tail(entry);
+  return tail === null ? null : [entry, { messages: [], ...tail, isUpToDate: true, isFinal: entry.closed }];
 }

@@ -33,6 +33,12 @@ export interface ProducerValue {
   readonly seq: number;
 }
 
+/** The place before the record `next`. The timestamp of the record before it, if known, tells a lost history apart. */
+export interface Position {
+  readonly next: number;
+  readonly timestampMs: number | null;
+}
+
 /** @throws {Error} the value was not written by a handler. */
 export function parsePathValue(kv: KeyValue<string>): PathValue {
   const value = JSON.parse(kv.text()) as PathValue | null;
@@ -43,8 +49,8 @@ export function parsePathValue(kv: KeyValue<string>): PathValue {
 
 /** Appending this record creates the raftkv stream, in the same transaction as the path's key. */
 export const START_MARK: NewRecord = { body: "", headers: { mark: "start" } };
-/** This record follows the last message of a closed stream, and wakes its followers. */
-export const END_MARK: NewRecord = { body: "", headers: { mark: "end" } };
+/** This record follows the last message of a closed stream, and wakes its followers. It gets that message's timestamp. */
+export const END_MARK: NewRecord = { body: "", headers: { mark: "end" }, timestampMs: 0 };
 /** The sequence number of the first message, which follows the start mark. */
 export const FIRST_SEQ = 1;
 

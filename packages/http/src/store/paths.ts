@@ -1,12 +1,12 @@
 // Each HTTP stream has a key, named after its URL path, with its id and configuration (see layout.ts). A stream expires
-// either at a fixed time, or by a sliding TTL that reads and appends renew. Its "tail" is the sequence number after its
+// either at a fixed time, or by a sliding TTL that reads and appends renew. Its "tail" is the position after its
 // last message.
 import { randomBytes } from "node:crypto";
 import { RaftKvError, append, compare, del, get, put, touch } from "@raftkv/client";
 import type { Client, KeyValue, Operation, Stream, Txn, TxnResult } from "@raftkv/client";
 import { HttpError, notFound, unavailable, warn } from "../errors.js";
 import { END_MARK, START_MARK, parsePathValue, pathKey, streamName } from "./layout.js";
-import type { PathValue } from "./layout.js";
+import type { PathValue, Position } from "./layout.js";
 
 /** The longest TTL that a key can have. */
 const KEY_TTL_SECONDS_MAX = 10 * 365 * 86_400;
@@ -89,7 +89,7 @@ export class Paths {
     expired: Entry | null,
     configuration: Configuration,
     messages: readonly Uint8Array[],
-  ): Promise<{ readonly id: string; readonly tail: number } | null> {
+  ): Promise<{ readonly id: string; readonly tail: Position } | null> {
     const id = randomBytes(16).toString("hex");
     const value: PathValue = { id, ...configuration };
     const result = await this.#client
@@ -116,7 +116,7 @@ export class Paths {
     entry: Entry,
     { closes, messages }: { readonly messages: readonly Uint8Array[]; readonly closes: boolean },
     state: readonly { readonly key: string; readonly old: KeyValue | null; readonly value: string }[],
-  ): Promise<number | null> {
+  ): Promise<Position | null> {
     let txn = this.#ifUnchanged(entry);
     for (const { key, old, value } of state)
       txn = txn.if(compare(key).modRevision.equals(old?.modRevision ?? 0)).then(put(key, value));
@@ -143,13 +143,13 @@ export class Paths {
     return (await this.#ifUnchanged(entry).then(del(entry.kv.key)).commit()).succeeded;
   }
 
-  /** Returns the sequence number after the last message, or null if the stream was closed or deleted meanwhile. */
-  async tail(entry: Entry): Promise<number | null> {
+  /** Returns the position after the last message, or null if the stream was closed or deleted meanwhile. */
+  async tail(entry: Entry): Promise<Position | null> {
     const info = await this.#client.stream(streamName(entry.id)).info();
     if (info === null) throw notFound();
-    if (entry.closed) return info.next - 1;
+    const tail = { next: entry.closed ? info.next - 1 : info.next, timestampMs: info.lastTimestampMs };
     // If the stream was closed after the entry was read, `next` may count the end mark.
-    return (await this.#ifUnchanged(entry).commit()).succeeded ? info.next : null;
+    return entry.closed || (await this.#ifUnchanged(entry).commit()).succeeded ? tail : null;
   }
 
   /** This compares the value and not the revision, because a renewal changes the revision. */
@@ -185,8 +185,8 @@ function appends(id: string, messages: readonly Uint8Array[], closes: boolean): 
 }
 
 /** A closed stream ends with an end mark, a record that is no message. The tail does not count it. */
-function tailAfter({ results }: TxnResult, closes: boolean): number {
+function tailAfter({ results }: TxnResult, closes: boolean): Position {
   const last = results.at(-1);
   if (last?.kind !== "append") throw new Error("the transaction did not end with an append");
-  return closes ? last.first : last.next;
+  return { next: closes ? last.first : last.next, timestampMs: last.timestampMs };
 }
