@@ -1,4 +1,5 @@
-import { codeOf, failure } from "@raftkv/kit";
+import { del } from "@raftkv/client";
+import { codeOf, failure, until } from "@raftkv/kit";
 import { expect } from "chai";
 import { alone } from "./support/simulated.js";
 
@@ -60,5 +61,67 @@ describe("calls about a key or a stream that may be missing", () => {
       expect(await stream.info()).to.include({ fence: "mine" });
       await stream.fence(null);
       expect(await stream.info()).to.include({ fence: null });
+    }));
+});
+
+describe("an argument that may come from an unset variable", () => {
+  it("does not widen a range that is changed or granted, but one that is read", () =>
+    alone(async (client) => {
+      const { revision } = await client.put("b", "");
+      await client.auth.addRole("role");
+      for (const keys of [
+        { start: "a", end: undefined },
+        { prefix: "", end: undefined },
+        { prefix: "", start: undefined, end: "c" },
+      ] as unknown as { start: string }[]) {
+        for (const change of [
+          () => client.delete(keys),
+          () => client.txn().then(del(keys)).commit(),
+          () => client.undelete(keys),
+          () => client.revert(keys, { fromRevision: revision }),
+          () => client.auth.allow("role", "read", keys),
+        ])
+          expect(await codeOf((async () => change())())).to.equal("INVALID_ARGUMENT");
+        expect(await client.count(keys)).to.equal(1);
+      }
+      for (const keys of [{ start: "c" }, { start: "c", end: null }])
+        expect(await client.delete(keys)).to.include({ deleted: 0 });
+    }));
+
+  it("begins a listing at its first entry if `after` is null", () =>
+    alone(async (client) => {
+      await client.put("a/b", "");
+      await client.stream("s").create();
+      expect((await client.list("a/", { after: null })).entries).to.deep.equal([
+        { key: "a/b", isFolder: false },
+      ]);
+      expect((await client.streams({ prefix: "" }, { after: null }).next()).value).to.include({ name: "s" });
+    }));
+});
+
+describe("a consumer (C12)", () => {
+  it("refuses the position of another stream while that exists, and gives a recreated stream's records new ids", () =>
+    alone(async (client) => {
+      const ids: string[] = [];
+      const consume = (name: string) =>
+        client.stream(name).consume("position", ({ id }) => ids.push(id), { follow: false });
+      const record = { body: "", timestampMs: 1 };
+      for (const name of ["a", "b"]) await client.stream(name).append([record, record]);
+      await consume("a");
+      expect(await codeOf(consume("b"))).to.equal("INVALID_ARGUMENT");
+      await consume("a");
+      expect(ids).to.have.length(2);
+
+      await client.stream("a").delete();
+      await until("the name is free", () =>
+        client
+          .stream("a")
+          .append([record])
+          .then(Boolean, () => false),
+      );
+      await consume("a");
+      expect([ids.length, new Set(ids).size]).to.deep.equal([3, 3]);
+      for await (const { id } of client.stream("a").read({ order: "descending" }))
+        expect(id).to.equal(ids[2]);
     }));
 });

@@ -5,7 +5,7 @@ import { invalid } from "../base/invalid.js";
 import type { Bytes } from "../base/bytes.js";
 import { WHOAMI_CALL, authChangeCall, authQueryCall } from "../calls/auth-calls.js";
 import type { Call } from "../calls/call.js";
-import { checkRangeFields, ownRange, toKeyRange } from "../model/key-range.js";
+import { checkRangeFields, ownRange, refuseUndefinedBound, toKeyRange } from "../model/key-range.js";
 import type { Range } from "../model/key-range.js";
 import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
 import { REQUEST_NAMES, REQUEST_OPTIONS } from "../options/options.js";
@@ -158,6 +158,7 @@ export class Auth {
 
   #rangeOf(keys: Bytes | Range): KeyRange {
     checkRangeFields(keys);
+    refuseUndefinedBound(keys);
     const { range } = toKeyRange(keys);
     return this.#namespace?.range(range) ?? range;
   }

@@ -1,6 +1,7 @@
 import { RaftKvError } from "@raftkv/protocol";
 import type { StreamInfo, StreamInfoReply, StreamSeek } from "@raftkv/protocol";
 import { delay } from "@raftkv/base/timers";
+import { invalid } from "../base/invalid.js";
 import { patiently } from "../base/passing.js";
 import type { KeyValue } from "../model/key-value.js";
 import { compare, put } from "../model/operations.js";
@@ -10,6 +11,7 @@ import type { ReadPlan } from "../reading/read-plan.js";
 import { StreamReading } from "../reading/reading.js";
 import type { StreamRecord } from "../model/records.js";
 import type { StreamContext } from "../reading/stream-context.js";
+import { listStreams } from "../reading/stream-info.js";
 import { positionAfter, digestOf, isSame, parsePosition, textOf } from "./position.js";
 import type { Position, StoredPosition } from "./position.js";
 
@@ -74,7 +76,7 @@ export class PositionKey {
    * Reads the stored position, adjusts it if the stream has been replaced, and returns it with the stream. Returns null
    * if the stream is missing, or if it is empty and ends before the position. An import may then be about to restore
    * the records, so the stored position is left unchanged.
-   * @throws {RaftKvError} NOT_A_NUMBER; STREAM_TRIMMED if the record at `from` has been trimmed.
+   * @throws {RaftKvError} NOT_A_NUMBER; INVALID_ARGUMENT; STREAM_TRIMMED if the record at `from` has been trimmed.
    */
   async settle(): Promise<{ readonly position: Position; readonly stream: StreamInfo } | null> {
     // After each write the key is read again, since another copy of the consumer may have written first.
@@ -86,6 +88,7 @@ export class PositionKey {
       }
       const { stream } = await this.#peek(null);
       if (stream === null) return null;
+      if (stored.isOriginal && stored.stream !== stream.id) await this.#refuseOtherStream(stored.stream);
       if (mayBeUnderImport(stream, stored)) {
         if (stream.first === stream.next) return null;
         if (await this.#awaitImport(stream, stored)) continue;
@@ -94,6 +97,16 @@ export class PositionKey {
       if (stored.isOriginal && isSame(position, stored)) return { position, stream };
       await this.write(position, NO_WORKER, stored.kv);
     }
+  }
+
+  /** Two streams would each take the other's position for that of a deleted stream, and start over again and again. */
+  async #refuseOtherStream(id: number | null): Promise<void> {
+    if (id === null) return;
+    for await (const other of listStreams(this.#context, { prefix: "" }, this.options))
+      if (other.id === id)
+        throw invalid(
+          `the position's key belongs to the stream "${String(other.name)}": use a key for each stream`,
+        );
   }
 
   /** Turns the `from` option into a fixed position, so that `{ last: 0 }` does not move as the stream grows. */

@@ -19,8 +19,8 @@ const PAGE_KEYS = { perEntry: 16, max: 4_096 };
 export interface ListOptions extends GetOptions {
   /** The maximum number of entries. */
   readonly limit?: number | undefined;
-  /** Goes on behind this entry of an earlier listing. */
-  readonly after?: Bytes | undefined;
+  /** Goes on behind this entry of an earlier listing. Null begins at the first. */
+  readonly after?: Bytes | null | undefined;
 }
 
 export interface Listing<K extends Bytes = Bytes> {
@@ -35,7 +35,7 @@ const LIST_OPTIONS = new OptionNames<ListOptions>({ ...GET_NAMES, limit: true, a
 
 export async function listLevel(ranges: RangeReader, given: Bytes, options: ListOptions): Promise<Listing> {
   LIST_OPTIONS.check("list", options);
-  const { after, limit: givenLimit, ...read } = options;
+  const { after = null, limit: givenLimit, ...read } = options;
   const limit = toCount("limit", givenLimit, 0) || Infinity;
   const prefix = Buffer.from(toBytes("prefix", given));
   const { end } = prefixRange(prefix);
@@ -51,7 +51,7 @@ export async function listLevel(ranges: RangeReader, given: Bytes, options: List
     throw invalid("after has U+FFFD: pass the prefix as bytes, so that keys keep theirs");
 
   const entries: { key: Bytes; isFolder: boolean }[] = [];
-  let start = after === undefined ? prefix : behind(toBytes("key", after));
+  let start = after === null ? prefix : behind(toBytes("key", after));
   let revision = options.revision ?? 0;
   for (let found = 1, isFirst = true; ; isFirst = false) {
     const pageSize = Math.min(Math.max(found, 1) * PAGE_KEYS.perEntry, PAGE_KEYS.max);

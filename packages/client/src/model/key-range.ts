@@ -25,6 +25,9 @@ export interface CheckedRange {
 /** A route of the catalog can be passed as a range. */
 const FIELDS_OF_ROUTES = [...RANGE_FIELDS, "routeId", "groupId", "version"];
 
+/** The calls that change every key of their range. */
+const CHANGING_CALLS = ["delete", "del", "undo", "undelete", "revert"];
+
 /** Copies a range, because the caller may reuse its arrays after the call returns. */
 export function ownRange({ start, end }: KeyRange): KeyRange {
   return { start: new Uint8Array(start), end: end === null ? null : new Uint8Array(end) };
@@ -73,12 +76,20 @@ export function checkKeysAndOptions<Options extends object>(
   options: Options,
 ): void {
   names.check(call, options, keys);
+  if (CHANGING_CALLS.includes(call)) refuseUndefinedBound(keys);
   checkRangeFields(keys, (field, value) => {
     // An option inside the range has no effect, unless the same object is also passed as the options.
     if (!names.names.includes(field) || Reflect.get(Object(options), field) === value)
       return names.passes(field);
     throw invalid(`a range has no field "${field}": it belongs in the options of ${call}(), after the range`);
   });
+}
+
+/** A bound that is named but undefined comes from an unset variable, and would widen the range. */
+export function refuseUndefinedBound(keys: Bytes | Range): void {
+  if (typeof keys !== "object" || keys === null || isBytes(keys)) return;
+  const bound = ["start", "end"].find((name) => name in keys && Reflect.get(keys, name) === undefined);
+  if (bound !== undefined) throw invalid(`the range's "${bound}" is undefined: pass null for no bound`);
 }
 
 /** Refuses any other field, because with `edn` for `end` or with a `limit`, the range is wider than the caller meant. */

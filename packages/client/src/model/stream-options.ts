@@ -44,7 +44,7 @@ export interface StreamListOptions extends StreamInfoOptions {
   /** The maximum number of streams per request. */
   readonly pageSize?: number | undefined;
   /** Lists only the names that sort after this one. */
-  readonly after?: Bytes | undefined;
+  readonly after?: Bytes | null | undefined;
 }
 
 export const CONDITION_NAMES: NamesOf<AppendConditions> = { matchSeq: true, fence: true };

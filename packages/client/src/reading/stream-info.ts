@@ -39,7 +39,7 @@ export async function* listStreams(
   const linearizable = isLinearizable(options.consistency);
   const pageSize = toCount("pageSize", options.pageSize, 0) || Infinity;
   let left = toCount("limit", options.limit, 0) || Infinity;
-  let after = options.after === undefined ? null : toBytes("key", options.after);
+  let after = options.after === undefined || options.after === null ? null : toBytes("key", options.after);
   while (left > 0) {
     const wanted = Math.min(left, pageSize);
     const call = streamListCall({ prefix, after, limit: wanted === Infinity ? 0 : wanted, linearizable });
