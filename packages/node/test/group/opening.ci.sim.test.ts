@@ -219,10 +219,15 @@ describe("a cluster that is restored from one backup again and again (B9)", () =
       await first.put("kept", "value");
       await backedUp(cluster);
       await first.close();
+      // Slow links between the members make the opening last until the clients have connected.
+      for (const from of cluster.names)
+        for (const to of cluster.others(from))
+          cluster.world.network.impair({ from, to, lane: null, delayMs: 30 });
       restartEmpty(cluster, ...cluster.names);
-      const clients = [await cluster.connect({ timeoutMs: 120_000 })];
+      const clients = [await cluster.connect({ timeoutMs: 3_000 })];
       const leader = await firstLeader(cluster);
-      clients.push(await cluster.connect({ timeoutMs: 60_000, endpoints: [cluster.endpoint(leader)] }));
+      clients.push(await cluster.connect({ timeoutMs: 3_000, endpoints: [cluster.endpoint(leader)] }));
+      await allVote(cluster);
       const mirrors = await Promise.all(clients.map((client) => client.mirror({ prefix: "" })));
       await pause(10_000);
       expect(mirrors.map(({ connected, size }) => [connected, size])).to.deep.equal([
