@@ -223,11 +223,7 @@ export class Registration {
     for (;;) {
       const { entries, revision } = await client.getRange({ start: key, end: keyAfter(key) }, { signal });
       const [kv] = entries;
-      // The key would be deleted with the lease. Once it has been this instance's, a put on it is only a disturbance.
-      if (kv?.lease === 0 && this.#takesBelow === Infinity)
-        throw invalid(
-          "the key holds a value without a lease, which register() would destroy: delete it first",
-        );
+      this.#refuseDurable(kv);
       if (kv !== undefined && kv.lease !== 0 && kv.lease !== lease.id && kv.lease >= this.#takesBelow) {
         this.#giveWay();
         return revision;
@@ -253,7 +249,16 @@ export class Registration {
   async #tryOut(value: Uint8Array): Promise<void> {
     const never = this.#registrar.client.txn().if(compare(this.#key).version.lessThan(0));
     await never.then(put(this.#key, value)).commit({ signal: this.#stop.signal });
+    this.#refuseDurable(await this.#registrar.client.get(this.#key, { signal: this.#stop.signal }));
     this.#acceptedValue = value;
+  }
+
+  /** The key would be deleted with the lease. Once it has been this instance's, a put on it is only a disturbance. */
+  #refuseDurable(kv: { readonly lease: number } | null | undefined): void {
+    if (kv?.lease === 0 && this.#takesBelow === Infinity)
+      throw invalid(
+        "the key holds a value without a lease, which a registration would destroy: delete it first",
+      );
   }
 
   #warn(code: string, news: string): void {

@@ -118,10 +118,12 @@ describe("a registration (C24)", () => {
 
   it("refuses a key that holds a value without a lease, also if it becomes healthy only later", () =>
     alone(async (client) => {
+      let isHealthy = false;
+      const late = await client.register("key", "", { ...TTL, health: () => isHealthy });
       await client.put("key", "precious");
-      expect(await codeOf(client.register("key", "", TTL))).to.equal("INVALID_ARGUMENT");
-      let checks = 0;
-      const late = await client.register("key", "", { ...TTL, health: () => (checks += 1) > 1 });
+      for (const health of [() => true, () => false])
+        expect(await codeOf(client.register("key", "", { ...TTL, health }))).to.equal("INVALID_ARGUMENT");
+      isHealthy = true;
       await pause(10_000);
       expect(late.registered).to.equal(false);
       await late.close();
