@@ -10,7 +10,7 @@ type Fields = Record<string, unknown>;
 /** One part of a value: as it is stored, as the change has seen it, as it would be written, and as that would be read. */
 type Versions<Part = unknown> = [stored: Part, seen: Part, written: Part, reread: Part];
 
-/** Exchanges a field of the written value with `other`, which begins as the stored field. */
+/** Swaps a written field with `other`, at first the stored one. It `isNeeded` if the schema converts the written one. */
 type Repair = { readonly holder: Fields; readonly name: string; other: unknown; readonly isNeeded: boolean };
 
 /**
@@ -38,6 +38,7 @@ export function withUntouched(stored: Uint8Array, json: string, schema: Schema):
   const seen = read(original.value);
   // A migration may have read the value with another schema.
   const repairs = seen["issues"] ? [] : [...repairsIn([original, seen, written, read()], false)];
+  if (repairs.length === 0) return json;
   // Putting back a converted field would ignore a change that has meant that very number.
   const failed = tryOut(repairs) ? null : repairs.find((repair) => !tryOut([repair]) && repair.isNeeded);
   if (failed) throw refusal(`the schema would convert "${failed.name}" twice: return it in its stored form`);
@@ -55,15 +56,15 @@ function* repairsIn(parents: Versions, isGuess: boolean): Generator<Repair> {
   for (const [from, name, isSure] of pairs) {
     const field: Versions = [stored[from], seen[from], holder[name], reread[name]];
     const [other, asSeen, asWritten, asReread] = field;
-    if (jsonOf(asSeen) !== jsonOf(asWritten)) {
-      yield* repairsIn(field, isGuess || !isSure);
-    } else if (isGuess && !(from in seen)) {
+    const text = jsonOf(asWritten);
+    if (jsonOf(other) === text) continue;
+    if (jsonOf(asSeen) !== text) yield* repairsIn(field, isGuess || !isSure);
+    else if (isGuess && !(from in seen))
       throw refusal(`a changed array's item would lose "${name}": use a schema that keeps unknown fields`);
-    } else {
+    else {
       const isNeeded = !isDeepStrictEqual(asSeen, asReread);
       // A default is written, unless that would change it.
-      if (isNeeded || (other !== undefined && !isDeepStrictEqual(other, asWritten)))
-        yield { holder, name, other, isNeeded };
+      if (isNeeded || other !== undefined) yield { holder, name, other, isNeeded };
     }
   }
 }
