@@ -77,7 +77,14 @@ async function settle(scene: Scene) {
     return { revision: 1, chunk: 5, stream: looks === 1 ? stream : laterStream };
   }
   const requests = { submit };
-  const context = { stm: { client }, watches: {}, requests, closed: new AbortController().signal };
+  const noOthers = { submit: async () => ({ more: false, streams: [] }) };
+  const context = {
+    stm: { client },
+    watches: {},
+    requests,
+    ...noOthers,
+    closed: new AbortController().signal,
+  };
   const plan = { ...toReadPlan({}, 60_000), from };
   const key = new PositionKey(standIn(context), Buffer.from("s"), Buffer.from("k"), plan);
   const isReady = (await key.settle()) !== null;

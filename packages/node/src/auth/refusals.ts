@@ -38,7 +38,7 @@ const LACKS: Readonly<Record<string, string>> = {
 export function toldTo({ commonName }: Login, refusal: RequestRefusal): RequestRefusal {
   if (refusal.code !== "UNAUTHENTICATED" || commonName === null) return refusal;
   const name = shownName(commonName);
-  const advice = `add it as root, with \`raftkv user add ${shellWord(name)} --no-password\``;
+  const advice = `root can add it with \`raftkv user add ${shellWord(name)} --no-password\``;
   return { ...refusal, message: `the certificate's user ${quoted(name)} does not exist: ${advice}` };
 }
 

@@ -102,7 +102,9 @@ export function register(parser: Argv, chosen: Chosen): Argv {
         const user = await withAuth(context, argv, (auth, options) => auth.whoami(options));
         if (user !== null) return sayDone(context, argv.json, user, { user });
         const isTried = (await findLogin(argv, context)) !== null;
-        const why = isTried ? "the name or the password is wrong" : "give --user, or a user's certificate";
+        const why = isTried
+          ? "the name or the password is wrong"
+          : "give --user, or a certificate whose user exists: see `raftkv user add`";
         throw new CliError("UNAUTHENTICATED", EXIT.refused, `not logged in: ${why}`);
       }),
     )
