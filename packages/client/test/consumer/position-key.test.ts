@@ -77,7 +77,7 @@ async function settle(scene: Scene) {
     return { revision: 1, chunk: 5, stream: looks === 1 ? stream : laterStream };
   }
   const requests = { submit };
-  const noOthers = { submit: async () => ({ more: false, streams: [] }) };
+  const noOthers = { submit: async (): Promise<unknown> => ({ more: false, streams: [] }) };
   const context = {
     stm: { client },
     watches: {},

@@ -221,8 +221,8 @@ describe("a cluster that is restored from one backup again and again (B9)", () =
       await first.close();
       // Slow links between the members make the opening last until the clients have connected.
       for (const from of cluster.names)
-        for (const to of cluster.others(from))
-          cluster.world.network.impair({ from, to, lane: null, delayMs: 30 });
+        for (const to of cluster.others(from).map((name) => cluster.machine(name)))
+          cluster.world.network.impair({ from: cluster.machine(from), to, lane: null, delayMs: 30 });
       restartEmpty(cluster, ...cluster.names);
       const clients = [await cluster.connect({ timeoutMs: 3_000 })];
       const leader = await firstLeader(cluster);
