@@ -4,7 +4,7 @@ import { isChunkKey } from "../model/records.js";
 import { decodeJson } from "../model/schema.js";
 import type { Schema } from "../model/schema.js";
 
-/** A change to one key of a mirror. A value is undefined while the key is missing or invalid. */
+/** A change to one key of a mirror. A value is undefined while the key is missing, or has had no valid value. */
 export interface MirrorChange<Value> {
   readonly key: string;
   readonly value: Value | undefined;
@@ -22,11 +22,16 @@ export interface Applied<Value> {
   readonly invalid: { readonly key: string; readonly error: RaftKvError }[];
 }
 
+/** `raftkv config apply` keeps the types of a folder's settings in a key that ends like this. */
+export const TYPES_KEY = ".raftkv-types";
+
 const UTF8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /** The keys and decoded values that a mirror holds. The keys that store a stream's records (chunks) are left out. */
 export class Contents<Value> {
   readonly values = new Map<string, Value>();
+  /** The error of each key that exists, but has had no valid value. */
+  readonly errors = new Map<string, RaftKvError>();
   /**
    * Maps each key's `name` to its `stored` value, even if that is invalid. Both are the raw bytes as Latin-1 strings,
    * which can be compared and can index a Map.
@@ -34,11 +39,13 @@ export class Contents<Value> {
   readonly #stored = new Map<string, string>();
   readonly #schema: Schema<unknown, Value> | null;
   readonly #maxBytes: number;
+  readonly #showsTypes: boolean;
   #bytes = 0;
 
-  constructor(schema: Schema<unknown, Value> | null, maxBytes: number) {
+  constructor(schema: Schema<unknown, Value> | null, maxBytes: number, showsTypes: boolean) {
     this.#schema = schema;
     this.#maxBytes = maxBytes;
+    this.#showsTypes = showsTypes;
   }
 
   /** @throws {RaftKvError} TOO_LARGE. */
@@ -83,12 +90,13 @@ export class Contents<Value> {
     return applied;
   }
 
-  /** Updates `values` for one write, and adds to `changes` and `invalid`. An invalid value counts as missing. */
+  /** Updates `values` for one write, and adds to `changes` and `invalid`. An invalid value leaves the last valid one. */
   #decode(write: Write, { changes, invalid }: Applied<Value>): void {
     let key: string | undefined;
     let value: Value | undefined;
     try {
       key = textOf(write.key, "a key");
+      if (key.endsWith(TYPES_KEY) && !this.#showsTypes) return;
       const subject = `the value of ${JSON.stringify(key)}`;
       if (write.bytes !== null)
         value =
@@ -102,8 +110,10 @@ export class Contents<Value> {
           ? cause
           : new RaftKvError("INVALID_VALUE", `the schema threw ${String(cause)}`, { cause });
       if (write.bytes !== null) invalid.push({ key: key ?? Buffer.from(write.key).toString(), error });
+      if (key !== undefined && !this.values.has(key)) this.errors.set(key, error);
+      return;
     }
-    if (key === undefined) return;
+    this.errors.delete(key);
     const previous = this.values.get(key);
     if (value === undefined) this.values.delete(key);
     else this.values.set(key, value);

@@ -32,7 +32,7 @@ export interface MirrorOptions<Value = string> extends RequestOptions {
   readonly schema?: Schema<unknown, Value> | undefined;
   /** Called after the mirror has applied a transaction, but not for the keys of the first read. */
   readonly onChange?: ((changes: readonly MirrorChange<Value>[], revision: number) => void) | undefined;
-  /** Called for a value that counts as missing because it is invalid. The default emits a process warning. */
+  /** Called for an invalid value. Its key keeps the last valid one. The default emits a process warning. */
   readonly onInvalid?: ((key: string, error: RaftKvError) => void) | undefined;
   /** The limit on the total size of the keys and values. Defaults to 64 MiB. */
   readonly maxBytes?: number | undefined;
@@ -56,6 +56,9 @@ const MIRROR_OPTIONS = new OptionNames<MirrorOptions<unknown>>({
   consistency: true,
 });
 const MAX_BYTES = 64 * 1024 * 1024;
+const SHOWS_TYPES = Symbol("shows types");
+/** This option makes a mirror show the keys that hold the types of settings. */
+export const WITH_TYPES = { [SHOWS_TYPES]: true };
 
 /**
  * A copy of a range in memory, which always equals that range at `revision`. The mirror reads the range once and then
@@ -90,7 +93,8 @@ export class Mirror<Value = string> implements Iterable<[key: string, value: Val
     this.#client = client;
     this.#timeoutMs = timeoutMs;
     this.#range = ownRange(toKeyRange(keys).range);
-    this.#contents = new Contents(toSchema(options.schema), toSize("maxBytes", options.maxBytes, MAX_BYTES));
+    const maxBytes = toSize("maxBytes", options.maxBytes, MAX_BYTES);
+    this.#contents = new Contents(toSchema(options.schema), maxBytes, SHOWS_TYPES in options);
     this.#onChange = toCallback("onChange", options.onChange);
     this.#onInvalid = toCallback("onInvalid", options.onInvalid) ?? ((_key, error) => warn(error));
     this.#forgetClient = whenAborted(closed, () => this.close());
@@ -132,13 +136,18 @@ export class Mirror<Value = string> implements Iterable<[key: string, value: Val
     return this.#values.size;
   }
 
-  /** @throws {RaftKvError} the error that ended the mirror, because its contents would stay stale for ever. */
+  /**
+   * Returns the key's last valid value, or undefined if the key is missing.
+   * @throws {RaftKvError} INVALID_VALUE if the key has had no valid value, and the error that ended the mirror.
+   */
   get(key: string): Value | undefined {
-    return this.#values.get(key);
+    const value = this.#values.get(key);
+    if (value === undefined && this.#contents.errors.has(key)) throw this.#contents.errors.get(key);
+    return value;
   }
 
   has(key: string): boolean {
-    return this.#values.has(key);
+    return this.#values.has(key) || this.#contents.errors.has(key);
   }
 
   /** Iterates over a copy, so that a loop sees a single revision even if it awaits. The order is unspecified. */

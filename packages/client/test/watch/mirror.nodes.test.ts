@@ -8,7 +8,7 @@ import { realCluster } from "../support/real-cluster.js";
 describe("A mirror", () => {
   const real = realCluster({ nodes: 1 });
 
-  it("shows typed values, reports each transaction once, and counts a bad value as missing", async () => {
+  it("shows typed values, reports each transaction once, and keeps the last valid value", async () => {
     const client = real.client.namespace("typed/");
     // Of these three keys, the second has a value that is not JSON, and the third, "f/\xff", is not UTF-8.
     await client
@@ -25,19 +25,31 @@ describe("A mirror", () => {
       },
     );
     const first: number | undefined = flags.get("f/a");
-    expect([first, flags.size, flags.has("f/bad")]).to.deep.equal([1, 1, false]);
+    expect([first, flags.size, flags.has("f/bad")]).to.deep.equal([1, 1, true]);
+    expect(() => flags.get("f/bad"))
+      .to.throw()
+      .with.property("code", "INVALID_VALUE");
     await client
       .txn()
-      .then(put("f/a", "true"), put("f/b", "2"), append("f/stream", [{ body: "x" }]))
+      .then(
+        put("f/a", "true"),
+        put("f/b", "2"),
+        put("f/.raftkv-types", "{}"),
+        append("f/stream", [{ body: "x" }]),
+      )
       .commit();
     await client.put("f/b", "2");
     await flags.reach((await client.txn().then(del("f/bad")).commit()).revision);
-    expect([...flags]).to.deep.equal([["f/b", 2]]);
+    expect(Object.fromEntries(flags)).to.deep.equal({ "f/a": 1, "f/b": 2 });
+    await flags.reach((await client.delete("f/a")).revision);
+    expect([flags.get("f/a"), flags.get("f/bad"), flags.has("f/bad")]).to.deep.equal([
+      undefined,
+      undefined,
+      false,
+    ]);
     expect(changes).to.deep.equal([
-      [
-        { key: "f/a", value: undefined, previous: 1 },
-        { key: "f/b", value: 2, previous: undefined },
-      ],
+      [{ key: "f/b", value: 2, previous: undefined }],
+      [{ key: "f/a", value: undefined, previous: 1 }],
     ]);
     expect(invalid).to.deep.equal(["f/bad", "f/\uFFFD", "f/a"].map((key) => `${key} INVALID_VALUE`));
     await flags[Symbol.asyncDispose]();

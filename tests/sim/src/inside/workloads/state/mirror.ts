@@ -17,7 +17,7 @@ const BYTES_MAX = KEYS.join("").length + KEYS.length;
 type Copy = Mirror<number | string>;
 
 const RUNS = new WeakMap<Ledger, Copy[]>();
-/** These mirrors have the schema, so they lack the values that it rejects. */
+/** These mirrors have the schema, so they keep an earlier value, or none, in place of one that it rejects. */
 const CHECKED = new WeakSet<Copy>();
 
 /** Compares every state of several mirrors with the model, while writers change the keys and compact the history. */
@@ -132,15 +132,24 @@ async function reach(copy: Copy, ledger: Ledger, revision: number, timeoutMs?: n
 
 function check(copy: Copy, { steps }: Ledger, contents = new Map(copy), revision = copy.revision): void {
   const own = new Map(copy);
-  if (
-    copy.size !== own.size ||
-    KEYS.some((key) => copy.get(key) !== own.get(key) || copy.has(key) !== own.has(key))
-  )
-    throw new Error(`a mirror's size and keys disagree with its entries, ${[...own].join(" ")}`);
   const keys = steps.findLast((step) => step.revision <= revision)?.keys.all() ?? [];
-  const model = keys.map(({ key, value }) => [key, value].map((bytes) => Buffer.from(bytes).toString()));
+  const model = keys
+    .map(({ key, value }) => [Buffer.from(key).toString(), Buffer.from(value).toString()] as const)
+    .filter(([key]) => KEYS.includes(key));
+  const invalid = model.flatMap(([key, value]) => (CHECKED.has(copy) && !isValid(value) ? [key] : []));
+  const disagrees = (key: string): boolean =>
+    invalid.includes(key) && !own.has(key)
+      ? !copy.has(key)
+      : copy.get(key) !== own.get(key) || copy.has(key) !== own.has(key);
+  if (copy.size !== own.size || KEYS.some(disagrees))
+    throw new Error(`a mirror's size and keys disagree with its entries, ${[...own].join(" ")}`);
+  const wasStored = (key: string, value: string): boolean =>
+    steps.some(
+      (step) => step.revision < revision && step.keys.get(Buffer.from(key))?.value.toString() === value,
+    );
   const expected = model
-    .filter(([key = "", value = ""]) => KEYS.includes(key) && (!CHECKED.has(copy) || isValid(value)))
+    .map(([key, value]) => [key, invalid.includes(key) ? String(contents.get(key)) : value] as const)
+    .filter(([key, value]) => !invalid.includes(key) || (isValid(value) && wasStored(key, value)))
     .join(" ");
   const actual = [...contents].map(String).sort().join(" ");
   if (actual !== expected)
