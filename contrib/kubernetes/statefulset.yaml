@@ -60,7 +60,7 @@ spec:
             - --key-file=/etc/raftkv/key.pem
             - --client-cert-auth
             - --trusted-ca-file=/etc/raftkv/ca.pem
-            # A new cluster begins with authentication on, and with the user root. An existing one stays as it is.
+            # A new or restored cluster begins with authentication on, and with the user root. An existing one stays as it is.
             - --initial-auth
             - --listen-peer=[::]:7501
             - --advertise-peer=$(POD).$(DOMAIN):7501

@@ -28,6 +28,7 @@ export type { DueKey, ExpiringKeys } from "./state/expiring-keys.js";
 export type { StreamReads } from "./stream/stream-reads.js";
 export { CLOCK_TOLERANCE_MS } from "./time/calendar.js";
 export { datesIn } from "./time/checkpoint-dates.js";
+export { MachineState } from "./state/machine-state.js";
 export { withExpiryHeld } from "./time/hold.js";
 export { CLOCK_NOISE_MS, ambiguityText, readingsOf } from "./time/readings.js";
 export type { Era, Reading } from "./time/readings.js";

@@ -11,6 +11,8 @@ import type { NodeRecord } from "../data-dir/records/node-record.js";
 const INITIAL_AUTH_FORMAT = 14;
 /** The revision of a store that has had no write. */
 const EMPTY_REVISION = 1;
+/** The users' revision begins at 1, and counts the adding of root and the grant of its role. */
+const FOUNDED_USERS_REVISION = 3;
 
 /** Returns the next command that the cluster needs before it may serve, or null. */
 export function nextOpeningStep(
@@ -25,15 +27,16 @@ export function nextOpeningStep(
       revision: firstRevisionAfter(Math.max(revision, restored.jumpsAbove ?? 0)),
       compact: compactionFloor === revision,
     };
-  if (initialAuth !== true || users.enabled || revision !== EMPTY_REVISION) return null;
+  const closesAt = restored?.closesAt ?? (revision === EMPTY_REVISION ? FOUNDED_USERS_REVISION : 0);
+  // `auth disable` takes the users' revision beyond these steps (A12).
+  if (initialAuth !== true || users.enabled || users.revision > closesAt) return null;
   if (settings.logFormat < INITIAL_AUTH_FORMAT)
     return { kind: "settingsChange", settings: { logFormat: INITIAL_AUTH_FORMAT } };
-  // The users' revision begins at 1 and counts their changes, so `auth disable` takes it beyond these steps (A12).
   const steps: UsersChange[] = [
     { kind: "userAdd", name: ROOT, secret: { hash: new Uint8Array(), key: randomBytes(32) } },
     { kind: "userGrant", name: ROOT, role: ROOT },
     { kind: "enable" },
   ];
-  const change = steps[users.revision - 1];
+  const change = steps.at(users.revision - closesAt - 1);
   return change === undefined ? null : { kind: "authChange", change };
 }

@@ -187,10 +187,11 @@ function readAddresses(settings: Settings, insecure: boolean, tls: TlsOptions) {
   };
 }
 
-/** A node that has data founds nothing, so its certificates do not matter here (A12). */
+/** A node that has data still starts without certificates, but must then close no restored cluster (A12). */
 function readInitialAuth(settings: Settings, tls: TlsOptions, dataDir: string): boolean {
   const isOn = settings.isOn("initialAuth");
-  if (!isOn || (tls.clientCertificates?.ca && tls.peerCertificates) || holdsData(dataDir)) return isOn;
+  if (!isOn || (tls.clientCertificates?.ca && tls.peerCertificates)) return isOn;
+  if (holdsData(dataDir)) return false;
   const allowed = "given with --client-cert-auth and --peer-cert-file, because root logs in by certificate";
   throw new ConfigurationError(settings.nameOf("initialAuth"), "true", allowed);
 }

@@ -4,6 +4,7 @@ import { byTier, codeOf, until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { Op, loginRequest } from "@raftkv/protocol";
+import type { AuthChange } from "@raftkv/protocol";
 import { expect } from "chai";
 import { AUTO, SLOWLY, allVote, probe, restartEmpty } from "../support/auto-cluster.js";
 import { SHORT_PERIODS, backedUp, linesLike } from "../support/simulated-backup.js";
@@ -182,10 +183,66 @@ describe("a cluster that was founded without --initial-auth (A12)", () => {
     }));
 });
 
+describe("an open cluster's backup that is restored with --initial-auth (A12)", () => {
+  const settings = { ...SHORT_PERIODS, ...AUTO, autoRestore: true };
+  const change = (cluster: SimulatedCluster, what: AuthChange) =>
+    asProtocol(cluster, "n1", (connection, { auth }) => connection.as(auth.own).changeAuth(what));
+  const restore = async (cluster: SimulatedCluster): Promise<void> => {
+    const client = await cluster.connect();
+    await client.put("secret", "value");
+    await client.close();
+    await backedUp(cluster);
+    configureAll(cluster, true);
+    restartEmpty(cluster, ...cluster.names);
+  };
+
+  it("serves no request before it is closed, at whichever entry it loses its leader", () =>
+    simulate({ nodes: 3, settings }, async (cluster) => {
+      await restore(cluster);
+      const { appliedIndex } = await cluster.status(await firstLeader(cluster));
+      cluster.backup.bucket.impair({ kind: "fails", hits: ({ kind }) => kind === "put" });
+      for (let step = 0; step <= 5; step += byTier(2, 1)) {
+        restartEmpty(cluster, ...cluster.names);
+        const leader = await firstLeader(cluster);
+        const stop = keepAsking(cluster);
+        await cutPowerAt(cluster, leader, appliedIndex + Math.min(step, 4), true);
+        await cluster.start();
+        for (const name of cluster.names) expect(await usersAt(cluster, name)).to.deep.equal(CLOSED);
+        expect(await stop(), `at step ${step}`).to.deep.equal([]);
+      }
+    }));
+
+  for (const [what, users] of Object.entries({
+    "another user": ["ann"],
+    "a root without its role": ["root"],
+    "a root that was never needed": ["root", "root"],
+  }))
+    it(`is closed once if it has ${what}`, () =>
+      simulate({ nodes: 1, settings }, async (cluster) => {
+        const [name = "", role] = users;
+        await change(cluster, { kind: "userAdd", name, password: Buffer.from("secret") });
+        if (role !== undefined) await change(cluster, { kind: "userGrant", name, role });
+        await restore(cluster);
+        expect(await usersAt(cluster, "n1")).to.include({ enabled: true });
+        await change(cluster, { kind: "disable" });
+        await cluster.stop("n1");
+        await cluster.start();
+        expect(await usersAt(cluster, "n1")).to.include({ enabled: false });
+      }));
+
+  it("stays open if it had begun closed, and was opened by `auth disable`", () =>
+    simulate({ nodes: 1, settings: { ...settings, initialAuth: true } }, async (cluster) => {
+      await allVote(cluster);
+      await change(cluster, { kind: "disable" });
+      await restore(cluster);
+      expect(await usersAt(cluster, "n1")).to.deep.equal({ ...CLOSED, enabled: false });
+    }));
+});
+
 describe("a cluster that is restored from one backup again and again (B9)", () => {
   const settings = { ...SHORT_PERIODS, ...AUTO, autoRestore: true };
 
-  it("gives out no revision twice, at whichever entry it loses its leader, and stays open as it was", () =>
+  it("gives out no revision twice, at whichever entry it loses its leader", () =>
     simulate({ nodes: 3, settings }, async (cluster) => {
       const first = await cluster.connect();
       const { revision: kept } = await first.put("kept", "value");
@@ -195,7 +252,6 @@ describe("a cluster that is restored from one backup again and again (B9)", () =
       cluster.backup.bucket.impair({ kind: "fails", hits: ({ kind }) => kind === "put" });
       let { revision: highest } = await first.put("lost", "value");
       await first.close();
-      configureAll(cluster, true);
       for (let step = 0; step < byTier(4, 8); step += 1) {
         restartEmpty(cluster, ...cluster.names);
         const leader = await firstLeader(cluster);

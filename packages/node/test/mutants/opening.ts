@@ -10,8 +10,8 @@ export const OPENING: readonly Mutant[] = [
     "",
   ]),
   steps("A12", "a leader undoes `auth disable`", [
-    "steps[users.revision - 1]",
-    "steps[Math.min(users.revision, steps.length) - 1]",
+    "users.revision > closesAt) return null;",
+    "closesAt === 0) return null;",
   ]),
   mutantsIn("peer/formation/check-peer.ts", "group/opening")("A12", "founders need not agree", [
     "formation.identity().initialAuth === peer.initialAuth",

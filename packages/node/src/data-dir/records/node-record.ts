@@ -12,6 +12,8 @@ export interface RestoredFrom {
   readonly jumpsFrom?: number;
   /** A higher revision that the backup's location showed. Founders may differ in it, so it is no part of `source`. */
   readonly jumpsAbove?: number;
+  /** The users' revision at which --initial-auth turns authentication on. It is absent if that must not happen (A12). */
+  readonly closesAt?: number;
   /** The members that had no vote in the snapshot's cluster. It is absent if there were none (B15). */
   readonly standbys?: readonly string[];
   /** The cluster that had lost its majority, if `raftkv recover` made this one. Its other members then join (R37). */

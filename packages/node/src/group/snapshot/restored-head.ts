@@ -1,7 +1,7 @@
 // Turns a snapshot's checkpoint, its "head", into the first one of a restored cluster (R23). A checkpoint's `floor` is
 // the oldest readable revision, and its `state` is everything other than keys, such as leases and sessions.
 import { createHash } from "node:crypto";
-import { withExpiryHeld } from "@raftkv/fsm";
+import { MachineState, ROOT, withExpiryHeld } from "@raftkv/fsm";
 import type { Checkpoint } from "@raftkv/store";
 import type { RestoredFrom } from "../../data-dir/records/node-record.js";
 import { ConfigurationError } from "../../settings/settings.js";
@@ -51,10 +51,19 @@ export function replayedDigest(clusterId: string, { index, term }: Checkpoint): 
  */
 export function originOf(
   digest: Buffer,
-  { floor, index, revision, term }: Checkpoint,
+  { floor, index, revision, state, term }: Checkpoint,
   { isHeld, jumps }: { readonly isHeld: boolean; readonly jumps: boolean },
 ): RestoredFrom {
   const optionsText = `${revision} ${floor}${isHeld ? " held" : ""}${jumps ? " jumps" : ""}`;
   const source = createHash("sha256").update(digest).update(optionsText).digest("hex").slice(0, 32);
-  return { index, term, source, ...(jumps ? { jumpsFrom: revision } : {}) };
+  return { index, term, source, ...(jumps ? { jumpsFrom: revision } : {}), ...closingOf(state) };
+}
+
+/** A root without a password comes from --initial-auth, so authentication that is off beside it was turned off (A12). */
+function closingOf(state: Checkpoint["state"]): Pick<RestoredFrom, "closesAt"> {
+  const { users } = new MachineState(FIRST_GROUP, (name) => state.get(name) ?? null);
+  const root = users.named(ROOT);
+  const missingSteps = root === null ? 2 : Number(!root.roles.includes(ROOT));
+  const wasOpened = missingSteps === 0 && root?.secret.hash.length === 0;
+  return users.enabled || wasOpened ? {} : { closesAt: users.revision + missingSteps };
 }

@@ -56,7 +56,8 @@ export function withUncommitted(
 export function identityOf(record: NodeRecord, options: NodeOptions, logFormat: number): PeerIdentity {
   const { clusterId, members, membersIndex, name, restored, serverId } = record;
   const quietMs = quietMsOf(options);
-  const initialAuth = clusterId === null ? restored === null && options.initialAuth : record.initialAuth;
+  const mayClose = restored === null || restored.closesAt !== undefined;
+  const initialAuth = clusterId === null ? mayClose && options.initialAuth : record.initialAuth;
   return {
     clusterId,
     name,
