@@ -10,7 +10,7 @@ export type { Answers } from "./base/conditions.js";
 export { findingLine, findingsOf } from "./service/findings.js";
 export { limitFindings } from "./service/holders/limit-findings.js";
 export type { Finding } from "./service/finding.js";
-export { backupConcerns, backupOf } from "./service/backup-concerns.js";
+export { backupConcerns, backupFailure, backupOf } from "./service/backup-concerns.js";
 export { keyFileOf, keyIdOf, readBackupKeys } from "./settings/backup/backup-keys.js";
 export { locationOf, s3AddressOf } from "./settings/backup/backup-location.js";
 // The simulator bundles these from their sources, and needs only their types.

@@ -1,5 +1,6 @@
 // `raftkv health` prints a row for each node, and passes only if every member of the cluster is ready.
 import type { Argv } from "yargs";
+import { backupFailure } from "@raftkv/node/internal/light";
 import type { Chosen, Context, ExitCode, Heading } from "@raftkv/base/command";
 import { CliError, EXIT } from "@raftkv/base/command";
 import { judgeNode } from "../connect/node-health.js";
@@ -67,9 +68,12 @@ async function run(
   const notReady = membersNotReady(nodes, rows);
   if (notReady.length === 0) {
     await markSetupFounded(context, argv);
-    const hasDiverged = nodes.some(({ status }) => status?.backup?.failure?.code === "BACKUP_DIVERGED");
-    if (!hasDiverged || argv.ignoreBackup) return EXIT.done;
-    throw new CliError("BACKUP_DIVERGED", EXIT.negative, "the backup holds writes that the cluster lacks");
+    const statuses = nodes.flatMap(({ status }) => status ?? []);
+    const failure = backupFailure(statuses);
+    if (failure === null || argv.ignoreBackup) return EXIT.done;
+    if (statuses.some(({ backup }) => backup?.failure?.code === "BACKUP_DIVERGED"))
+      throw new CliError("BACKUP_DIVERGED", EXIT.negative, "the backup holds writes that the cluster lacks");
+    throw new CliError("BACKUP_FAILING", EXIT.negative, `the backup fails: ${failure}`);
   }
   if (rows.some((row) => row.reachable))
     throw new CliError("NOT_READY", EXIT.negative, `not ready: ${notReady.join(", ")}`);
@@ -84,7 +88,7 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
       clusterOptions(command, "how long to wait for each node")
         .option("ignore-backup", flagOption("judge only the members, as between two restarts"))
         .epilogue(
-          'Exits with 0 if every member is in order, with 3 if no node answers, and otherwise fails and says why. "Why health fails" in docs/troubleshoot.md lists all reasons.',
+          'Exits with 0 if every member and the backup are in order, with 3 if no node answers, and otherwise fails and says why. "Why health fails" in docs/troubleshoot.md lists all reasons.',
         )
         .example("$0 health", "one row per node")
         .example("$0 health --endpoints 127.0.0.1:7401 --json", "check all members through one address"),

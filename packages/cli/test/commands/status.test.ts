@@ -174,6 +174,25 @@ describe("raftkv status", () => {
     expect(err).to.contain("the backup holds writes that the cluster lacks");
   });
 
+  const failing = (code: string, lagMs: number) => ({
+    backup: { location: "/backup", lagMs, revision: 1, timeMs: 1, failure: { code, message: "it fails" } },
+  });
+  const stopped = { fromMs: 1, verifiedMs: 1, findings: [{ kind: "stopped", message: "it has ended" }] };
+  for (const [what, status, code] of [
+    ["has not answered for a minute", failing("BACKUP_UNAVAILABLE", 60_000), 0],
+    ["has not answered for three minutes", failing("BACKUP_UNAVAILABLE", 180_000), 1],
+    ["refuses the credentials", failing("BACKUP_DENIED", 0), 1],
+    ["is no longer in the settings", { backupPromise: stopped }, 1],
+  ] as const)
+    it(`makes health exit with ${code} if the backup's location ${what}, and with 0 for --ignore-backup`, async () => {
+      const node = await start((_, response) => answerJson(response, 200, statusOf(status)));
+      const health = (...more: string[]) =>
+        raftkv(["health", "--endpoints", node.endpoint, PATIENTLY, ...more]);
+      const { err, ...found } = await health();
+      expect([found.code, err.includes("(BACKUP_FAILING)")], err).to.deep.equal([code, code === 1]);
+      expect(await health("--ignore-backup")).to.include({ code: 0 });
+    });
+
   it("draws a table on a terminal", async () => {
     const node = await start((_, response) => answerJson(response, 200, statusOf()));
     const { out } = await raftkv(["status", "--endpoints", node.endpoint], { isTTY: true });

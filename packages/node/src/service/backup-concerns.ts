@@ -56,6 +56,18 @@ export function backupOf(statuses: readonly NodeStatus[]): ClusterView | null {
   return best?.backup ? { ...best.backup, promise: best.backupPromise ?? null } : null;
 }
 
+/** Returns why the backup fails, or null. A location that does not answer counts only once the backup is overdue. */
+export function backupFailure(statuses: readonly NodeStatus[]): string | null {
+  const view = backupOf(statuses);
+  if (view !== null && view.lagMs > BACKUP_OVERDUE_MS)
+    return `it lacks the writes of the last ${lagOf(view)}`;
+  const causes = statuses.flatMap(({ backup, backupPromise }) => [
+    ...(backup?.failure && backup.failure.code !== "BACKUP_UNAVAILABLE" ? [backup.failure] : []),
+    ...(backupPromise?.findings.filter(({ kind }) => kind === "stopped") ?? []),
+  ]);
+  return causes[0]?.message ?? null;
+}
+
 /** Several members may report the same problem, so only the first concern with each title is kept. */
 export function backupConcerns(statuses: readonly NodeStatus[]): BackupConcern[] {
   const clusterView = backupOf(statuses);
