@@ -2,7 +2,7 @@ import type { KeyRange } from "@raftkv/base";
 import { isSingleKey } from "@raftkv/base";
 import type { Argv } from "yargs";
 import type { Chosen, Context, ExitCode, Heading } from "@raftkv/base/command";
-import { EXIT, counted, usageError } from "@raftkv/base/command";
+import { CliError, EXIT, counted, usageError } from "@raftkv/base/command";
 import { withClient } from "../connect/cluster-request.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
 import { readPointOf, readPointOptions, revisionOf } from "../connect/read-point.js";
@@ -26,12 +26,16 @@ interface ExportArguments
   readonly snapshot: string | undefined;
 }
 
+const ONE_KEY = "KEY is one key unless you add --prefix, and a file needs > FILE";
+
 async function run(context: Context, argv: ExportArguments): Promise<ExitCode> {
   const { key, snapshot } = argv;
 
   if (snapshot === undefined && (argv.backupKeyFile ?? argv.config ?? argv.cluster) !== undefined)
     throw usageError("--config, --backup-key-file and --cluster need --snapshot with the backup's location");
   const span = spanOf(rangeOrAll(argv));
+  if (isSingleKey(span) && key?.endsWith("/") === true)
+    throw usageError(`KEY ends in a slash, but ${ONE_KEY}`);
   // The revision or time of --revision or --at. 0 means the latest state.
   const point = readPointOf(argv);
   if (argv.toEtcd !== undefined) {
@@ -48,7 +52,7 @@ async function run(context: Context, argv: ExportArguments): Promise<ExitCode> {
   const { clusterSource, snapshotSource } = await import("../export/export-source.js");
   if (snapshot !== undefined)
     return withStoreOf(context, { ...argv, location: snapshot }, point || null, async (replay) =>
-      write(context, await snapshotSource(replay, span), span, []),
+      write(context, await snapshotSource(replay, span), span, [], true),
     );
   return withClient(context, argv, async (client, timeoutMs) => {
     const asked = await revisionOf(context, client, point);
@@ -58,16 +62,20 @@ async function run(context: Context, argv: ExportArguments): Promise<ExitCode> {
       timeoutMs,
       warn: (text) => warnings.push(text),
     });
-    return write(context, source, span, warnings);
+    return write(context, source, span, warnings, asked === 0 || argv.partial);
   });
 }
 
+/** @param skipsDeleted allows to leave out the records of deleted streams. In the past, those streams may have existed. */
 async function write(
   context: Context,
   source: ExportSource,
   span: KeyRange,
   warnings: string[],
+  skipsDeleted: boolean,
 ): Promise<ExitCode> {
+  if (isSingleKey(span) && source.keys + source.streams.length === 0)
+    throw new CliError("KEY_NOT_FOUND", EXIT.negative, `there is no such key: ${ONE_KEY}`);
   // The progress bar is disabled when the export itself goes to the terminal.
   const progress = new ProgressBar(context.out.isTTY === true ? null : context.err, keysBar("exporting"));
   const { ExportLines } = await import("../export/export-lines.js");
@@ -75,17 +83,18 @@ async function write(
   const { counts } = lines;
   try {
     for await (const text of lines.pages(span)) {
+      if (counts.leftOut > 0 && !skipsDeleted)
+        throw usageError(
+          "the range had a stream that is deleted by now; --partial leaves it out",
+          "NOT_CONFIRMED",
+        );
       await sayChunk(context, text);
       progress.at(counts.keys + counts.records, lines.total);
     }
   } finally {
     progress.end();
   }
-  const isEmpty = counts.keys + counts.streams === 0;
-  const advice = isSingleKey(span) ? ": KEY is one key unless you add --prefix, and a file needs > FILE" : "";
-  if (isEmpty) warnings.push(`the export is empty${advice}`);
-  else if (advice !== "" && span.start.at(-1) === "/".charCodeAt(0))
-    warnings.push(`the export has one key${advice}`);
+  if (counts.keys + counts.streams === 0) warnings.push("the export is empty");
   if (lines.withLease > 0 && lines.withLease === counts.keys)
     warnings.push("every exported key has a lease, and an import skips such keys");
   if (counts.leftOut > 0)

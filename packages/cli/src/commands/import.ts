@@ -170,7 +170,11 @@ async function importLines(
     );
     const keyImport = new KeyImport(client, batches, warn, argv.ifAbsent);
     try {
-      return { keys: await putAll(reader, lines, keyImport, progress), spared: keyImport.sparedKeys };
+      const written = await putAll(reader, lines, keyImport, progress);
+      if (argv.ifAbsent || (await keyImport.isWhole()))
+        return { keys: written, spared: keyImport.sparedKeys };
+      const message = `${counted(written, "key")} arrived, but parts of queues were left out, so keep the original; --if-absent accepts that`;
+      throw new CliError("SIDES_DIFFER", EXIT.refused, message);
     } finally {
       progress.end();
       for (const text of warnings) context.err.write(`warning: ${text}\n`);
@@ -203,7 +207,7 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
         .option("if-absent", flagOption("leave existing keys as they are"))
         .epilogue(
           "Without --if-absent, existing keys with the same names are overwritten, and other keys are left alone. Keys with a lease " +
-            "are skipped, and so are jobs that their queue already has. A failed import may have written some of the keys, and it is safe to run it again.",
+            "are skipped. Jobs and items that collide with others are left out, which fails the import. A failed import may have written some of the keys, and it is safe to run it again.",
         )
         .example("$0 import all.jsonl", "import the output of `raftkv export`")
         .example("$0 import .env --format env --into shop/", "DB_HOST becomes shop/DB_HOST")

@@ -14,7 +14,7 @@ import { quoted } from "./naming.js";
 const FOLDER = new RegExp(`^(.*)${QUEUE_KEY.source}ordered/[^/]+/`, "s");
 
 export class ItemImport {
-  leftOutKeys = 0;
+  readonly leftOut: ExportEntry[] = [];
   readonly #client: Client;
   readonly #batches: KeyBatches;
   readonly #warn: (text: string) => void;
@@ -47,7 +47,7 @@ export class ItemImport {
     if (folder !== this.#folder && (await this.#client.get(Buffer.from(`${folder}tail`, "latin1"))) !== null)
       this.#liveFolders.push(folder);
     this.#folder = folder;
-    if (this.#liveFolders.at(-1) === folder) this.leftOutKeys += 1;
+    if (this.#liveFolders.at(-1) === folder) this.leftOut.push(entry);
     // A note without its item is dropped.
     else if (!key.endsWith("+")) this.#held = entry;
     return true;
@@ -75,7 +75,7 @@ export class ItemImport {
     const pointer = { ...entry, key: keyOfId(layout.item) };
     const absent = onceUntilMs === undefined ? [pointer.key] : [pointer.key, keyOfId(layout.result)];
     const onSkipped = (): void => {
-      this.leftOutKeys += 3;
+      this.leftOut.push(pointer, item, entry);
       this.#takenIds.push(quoted(Buffer.from(id)));
     };
     return this.#batches.add({ ...ifAbsent(absent, [pointer, item, entry]), onSkipped });

@@ -30,6 +30,8 @@ interface SkipTally {
 export class JobImport {
   /** The number of keys of the jobs that were left out so far. */
   leftOutKeys = 0;
+  /** The entries among those that the cluster may have just so, as after an earlier import. */
+  readonly leftOut: ExportEntry[] = [];
   readonly #batches: KeyBatches;
   readonly #warn: (text: string) => void;
   readonly #fence: readonly Compare[];
@@ -135,6 +137,7 @@ export class JobImport {
     const onSkipped = (): void => {
       tally.count += 1;
       this.leftOutKeys += entries.length;
+      this.leftOut.push(...entries);
       tally.example ||= `${quoted(bytesOf(id))} in ${quoted(bytesOf(rootOf(layout)))}`;
     };
     return this.#batches.add({
@@ -147,6 +150,7 @@ export class JobImport {
   #writeSchedule(entry: ExportEntry): Promise<void> {
     const onSkipped = (): void => {
       this.leftOutKeys += 1;
+      this.leftOut.push(entry);
       this.#skippedSchedules.count += 1;
       this.#skippedSchedules.example ||= quoted(entry.key);
     };

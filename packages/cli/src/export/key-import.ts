@@ -41,7 +41,17 @@ export class KeyImport {
 
   /** The number of added keys that were not written, because they exist or their jobs were left out. */
   get leftOutKeys(): number {
-    return this.#jobs.leftOutKeys + this.#items.leftOutKeys + this.sparedKeys;
+    return this.#jobs.leftOutKeys + this.#items.leftOut.length + this.sparedKeys;
+  }
+
+  /** Returns whether the cluster has all that was left out of its queues, so that nothing is missing. */
+  async isWhole(): Promise<boolean> {
+    const { leftOut, leftOutKeys } = this.#jobs;
+    for (const { key, value } of [...leftOut, ...this.#items.leftOut]) {
+      const stored = await this.#client.get(key);
+      if (stored === null || !value.equals(stored.value)) return false;
+    }
+    return leftOut.length === leftOutKeys;
   }
 
   /** Imports one key, which is a part of a job, an ordinary key, or the path of an HTTP stream. */

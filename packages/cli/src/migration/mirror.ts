@@ -54,7 +54,7 @@ const LATEST = 0;
 const UNSAVED_MS = 3_000;
 const COMPACTED = "etcd has compacted revisions that were not copied yet";
 const IMPORT_AGAIN =
-  "stop its writers, and import again with the same --state, or without one with --replace";
+  "stop its writers, and import again with the same --state, or without one with --replace; a rehearsal without --follow takes --yes";
 const DRIFTED = "the copy of a lease has expired";
 /** Whether a renewal of the leases throws a `Stop` if another client renews one of them too. */
 const REFUSE_OTHERS = true;
@@ -71,6 +71,8 @@ export interface MirrorOptions {
   readonly prefix: Buffer | null;
   /** The value of --bump-revision (see `#bump`), or null if it was not given. */
   readonly bumpRevision: number | null;
+  /** Whether one revision is wanted of an etcd that may well go on. */
+  readonly isRehearsal: boolean;
   readonly err: Output["err"];
   /** Is called after the first copy, and returns the signal that ends the following. It is null without --follow. */
   readonly follow: ((revision: number) => AbortSignal) | null;
@@ -295,7 +297,7 @@ export class Mirror {
    * Compares both sides. Clients may use the cluster by now, so it is read at the revision of the fence's last check.
    */
   async #compare(): Promise<Phase> {
-    const { err, follow, source, state, target } = this.#options;
+    const { err, follow, isRehearsal, source, state, target } = this.#options;
     const targetKeys = allKeys(target, state.checked.revision);
     await requireEqual(pairsOf(stepsFrom(source, this.revision, err).keys("comparing"), targetKeys));
     await delay(Math.max(0, this.#changedAtMs + QUIET_MS - performance.now()));
@@ -305,8 +307,7 @@ export class Mirror {
     const missed = isCurrent ? NOTHING_MISSED : await missedChanges(source, pairs, this.revision);
     await this.leases.renewAll(ALLOW_OTHERS);
     if (missed.expired > 0) err.write(`${expiryNote(missed, "etcd")}\n`);
-    // Without --follow, the operator has asked for one revision of an etcd that may well go on.
-    if (follow !== null) refuseMissedWrites(missed, "etcd", IMPORT_AGAIN);
+    if (follow !== null || !isRehearsal) refuseMissedWrites(missed, "etcd", IMPORT_AGAIN);
     if (this.leases.hasLost) throw new MustCopy(DRIFTED);
     const behind = `warning: etcd has changed since revision ${this.revision}, and the cluster lacks those changes: stop its writers, and import again`;
     err.write(`${missed.written === 0 ? "compared both sides: they are equal" : behind}\n`);

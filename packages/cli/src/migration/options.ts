@@ -46,7 +46,10 @@ export function fromEtcdOptions<T>(parser: Argv<T>) {
     )
     .option("with-users", flagOption("copy etcd's roles, grants and users too, without passwords"))
     .option("replace", flagOption("allow a cluster that has keys, and delete the keys that are not in etcd"))
-    .option("yes", flagOption("copy protected keys into a cluster without authentication"))
+    .option(
+      "yes",
+      flagOption("allow a cluster without authentication, an empty prefix, and an etcd that goes on"),
+    )
     .option(
       "bump-revision",
       textOption("how far above etcd's revision the cluster starts", `${BUMP_REVISION}; none for a file`),
@@ -98,6 +101,7 @@ export interface ToEtcdArguments extends Record<
 > {
   readonly replace: boolean;
   readonly yes: boolean;
+  readonly partial: boolean;
 }
 
 export function toEtcdOptions<T>(parser: Argv<T>) {
@@ -105,6 +109,7 @@ export function toEtcdOptions<T>(parser: Argv<T>) {
     .option("to-etcd", textOption("copy the keys, leases and times to live to the etcd at HOST:PORT,…"))
     .option("replace", flagOption("delete etcd's keys in the range that the cluster does not have"))
     .option("yes", flagOption("copy protected keys into an etcd without authentication"))
+    .option("partial", flagOption("leave out the streams that cannot be copied"))
     .option("to-cacert", textOption("use TLS for etcd and trust the CA in this PEM file"))
     .option("to-cert", textOption("the client certificate for etcd (PEM)"))
     .option("to-key", textOption("the certificate's private key (PEM)"))

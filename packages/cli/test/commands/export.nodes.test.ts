@@ -62,15 +62,27 @@ describe("raftkv export", () => {
         .map(({ key, ttlMs = 0 }) => [key, Math.ceil(ttlMs / 3_600_000)]),
     );
 
-  it("warns when it finds no keys", async () => {
+  it("fails before it prints anything if --prefix seems to be missing, but not for an empty prefix", async () => {
     await must("kv put user/1 ann");
-    for (const line of ["export user/", "export all.jsonl"])
-      expect(await warning(line)).to.match(/the export is empty: .*--prefix.*> FILE/);
+    await must("kv put user/ folder");
+    for (const [key, code] of Object.entries({ "user/": 2, user: 1, "all.jsonl": 1 })) {
+      const failed = await run(["export", key, "--json"]);
+      expect([failed.code, String(failed.out).includes("raftkv-export")], key).to.deep.equal([code, false]);
+      expect(String(failed.out) + failed.err).to.match(/--prefix.*> FILE/);
+    }
     for (const line of ["export", "export user/1", "export user/ --prefix"])
       expect(await warning(line)).to.equal("");
     expect(await warning("export users/ --prefix")).to.match(/the export is empty\n?$/);
-    await must("kv put user/ folder");
-    expect(await warning("export user/")).to.match(/the export has one key: .*--prefix/);
+  });
+
+  it("--revision fails for a stream that has been deleted since, unless --partial is given", async () => {
+    await must("stream append gone/log", { input: Buffer.from("one\n") });
+    const { revision } = await json("kv put gone/key v");
+    await must("stream delete gone/log");
+    const line = `export gone/ --prefix --revision ${String(revision)}`;
+    const { code, out } = await run(line.split(" "));
+    expect([code, String(out).includes('"end":true')]).to.deep.equal([2, false]);
+    expect(await must(`${line} --partial`)).to.contain('"gone/key"');
   });
 
   it("--revision exports the times to live of that revision, on every page @long", async () => {
@@ -85,7 +97,7 @@ describe("raftkv export", () => {
     await must("kv put s/deleted v --ttl 2h");
     await must("kv put s/made-permanent v --ttl 3h");
     const { revision } = await json("kv put s/was-permanent v");
-    await must("kv del s/ s/n");
+    await must("kv del s/ s/n --range");
     await must("kv put s/made-permanent v");
     await must("kv put s/was-permanent v --ttl 1h");
     await must("import", {

@@ -57,12 +57,26 @@ describe("raftkv import of queues and streams, which span several keys", () => {
     await source.add("old", { id: "both" });
     await target.add("new", { id: "both" });
     const exported = await exportAsInput("c/", "d/");
-    expect((await run(["import"], exported)).err).to.match(/left out 1 job whose id .* "both"/);
-    const again = await run(["import", "--json"], exported);
+    const first = await run(["import"], exported);
+    expect(first.err).to.match(/left out 1 job whose id .* "both".*SIDES_DIFFER/s);
+    expect([first.code, (await run(["import", "--json"], exported)).code]).to.deep.equal([5, 5]);
+    const again = await run(["import", "--json", "--if-absent"], exported);
     expect(again.err).to.contain("left out 3 jobs");
     expect(JSON.parse(String(again.out))).to.include({ keys: 0 });
     expect(await target.counts()).to.deep.equal({ waiting: 1, delayed: 1, active: 0, dead: 1 });
     expect([await target.remove("both"), await target.retry("dead")]).to.deep.equal([true, true]);
+  });
+
+  it("can be repeated, but fails if an ordered key has other items already", async () => {
+    const client = await connected();
+    const source = client.namespace("i/");
+    await source.queue("mail").add("x".repeat(2_000), { id: "own" });
+    await source.queue("mail").add("later", { delayMs: 3_600_000 });
+    for (const item of [1, 2]) await source.orderedQueue("hooks").add("tenant", item);
+    const exported = await exportAsInput("i/", "j/");
+    for (let time = 0; time < 2; time += 1) await must("import", exported);
+    await client.namespace("k/").orderedQueue("hooks").add("tenant", 3);
+    expect(await run(["import"], await exportAsInput("i/", "k/"))).to.include({ code: 5 });
   });
 
   it("C19: adds a new schedule, but does not overwrite an existing one", async () => {

@@ -257,10 +257,17 @@ describe("on one node", () => {
       expect(await must("export e/a")).to.include('"version":1');
     });
 
-    it("says that it leaves out a stream which was deleted after its revision", async () => {
+    it("with --partial, says that it leaves out a stream which was deleted after its revision", async () => {
       const { revision } = await client.stream("deleted").append([{ body: "a" }]);
       await client.stream("deleted").delete();
-      const { err } = await run(["export", "deleted", "--prefix", "--revision", String(revision)]);
+      const { err } = await run([
+        "export",
+        "deleted",
+        "--prefix",
+        "--revision",
+        String(revision),
+        "--partial",
+      ]);
       expect(err).to.include("warning: left out 1 chunk whose stream has been deleted\n");
     });
 

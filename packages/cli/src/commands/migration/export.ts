@@ -3,6 +3,7 @@ import { rangeContains } from "@raftkv/base";
 import type { KeyRange } from "@raftkv/base";
 import { streamOfKey } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
+import { queueOfTimeStream } from "@raftkv/client/internal";
 import type { KeyValue } from "@raftkv/etcd";
 import type { Context } from "@raftkv/base/command";
 import { CliError, EXIT, counted, usageError } from "@raftkv/base/command";
@@ -66,6 +67,13 @@ async function copyOnce(
   if (plan.keys === 0)
     throw usageError("the cluster has no such keys, so etcd stays as it is; a prefix needs --prefix");
   if (!argv.replace) refuseDeletions(plan);
+  // A queue's time stream only serves as a clock, and holds no data.
+  const lost = streams.find(({ name }) => queueOfTimeStream(Buffer.from(name).toString("latin1")) === null);
+  if (lost !== undefined && !argv.partial)
+    throw usageError(
+      `etcd cannot hold streams, such as ${quoted(lost.name)}, so nothing was written; --partial leaves them out`,
+      "NOT_CONFIRMED",
+    );
   if (streams.length > 0) warn(`left out ${counted(streams.length, "stream")}, which etcd cannot hold`);
 
   const leases = new Leases({

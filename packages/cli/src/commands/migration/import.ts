@@ -57,7 +57,7 @@ export async function importFromEtcd(context: Context, argv: Arguments): Promise
 }
 
 /** Checks both sides before any key is changed. @throws {CliError} if the import cannot proceed. */
-async function prepareImport(parts: Parts, { replace, withUsers, yes }: Arguments): Promise<void> {
+async function prepareImport(parts: Parts, { follow, replace, withUsers, yes }: Arguments): Promise<void> {
   const { cluster, etcd, prefix, state, warn } = parts;
   await parts.connect();
   if (!yes) await requireProtection(etcd, cluster);
@@ -83,6 +83,8 @@ async function prepareImport(parts: Parts, { replace, withUsers, yes }: Argument
   etcd.onConnected = (client, options) => checkLineage(state, etcd.range.key, client, options);
   if ((await countKeys(etcd)) === 0) {
     const hint = prefix === null ? "" : ": check --from-prefix, and whether it begins with a /";
+    if (prefix !== null && !follow && !yes)
+      throw usageError(`etcd has no keys${where}${hint}; --yes accepts that`, "NOT_CONFIRMED");
     warn(`etcd has no keys${where}${hint}`);
   }
 }
@@ -129,6 +131,7 @@ async function runMirror(context: Context, argv: Arguments, parts: Parts): Promi
     ...parts,
     source: etcd,
     target: cluster,
+    isRehearsal: argv.yes,
     err: context.err,
     follow: argv.follow ? follow : null,
   });
