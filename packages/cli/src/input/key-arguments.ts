@@ -11,6 +11,7 @@ export interface KeyArguments {
   readonly end: string | undefined;
   readonly prefix: boolean;
   readonly fromKey: boolean;
+  readonly range?: boolean;
   readonly keyEncoding: Encoding;
 }
 

@@ -101,9 +101,7 @@ export function clientLines({ clients, holders, missing }: ClientFigures, size: 
   const holderLines = holders.length === 0 ? [] : ["", ...table(holderColumns, holders.slice(0, rows), size)];
   // The holders get up to half of a screen that is too small for both tables.
   const clientRows = Math.max(1, rows - notes.length - 1 - Math.min(holderLines.length, rows / 2));
-  const lines =
-    clients.length === 0
-      ? [styled("no client is active", size)]
-      : table(tableColumns, clients.slice(0, clientRows), size);
+  const idle = missing.length === 0 ? [styled("no client is active", size)] : [];
+  const lines = clients.length === 0 ? idle : table(tableColumns, clients.slice(0, clientRows), size);
   return [...notes.map((note) => styled(note, size)), ...lines, ...holderLines].slice(0, rows);
 }

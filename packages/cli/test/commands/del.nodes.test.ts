@@ -8,7 +8,7 @@ describe("a deletion", () => {
     raftkv(patient(line.split(" ")), { env: { RAFTKV_ENDPOINTS: node.endpoint }, input: Buffer.from(input) });
 
   for (const [line, range] of [
-    ["kv del a c", "from a up to, but not including, c"],
+    ["kv del a c --range", "from a up to, but not including, c"],
     ["kv del a --from-key --json", "from a onwards"],
     ["kv del b --prefix", "that start with b"],
     ["kv txn", "from a up to, but not including, d"],
@@ -26,7 +26,7 @@ describe("a deletion", () => {
   for (const [line, input] of [
     ["kv del  --prefix", ""],
     ["kv del  --from-key", ""],
-    ["kv del  z", ""],
+    ["kv del  z --range", ""],
     ["kv del  --prefix --in-steps --key-encoding hex", ""],
     ["kv txn", '\ndel "" --prefix'],
     ["kv txn", '{"then":[{"op":"txn","then":[{"op":"del","start":""}]}]}'],
@@ -39,6 +39,32 @@ describe("a deletion", () => {
       expect([code, (await run("kv get b")).code]).to.deep.equal([2, 0]);
       expect([(await run(`${line} --yes`, input)).code, (await run("kv get b")).code]).to.deep.equal([0, 1]);
     });
+
+  it("of two words needs --range, as its undo does, and the printed commands have it", async () => {
+    for (const key of ["two/1", "two/2", "two/3"]) await run(`kv put ${key} v`);
+    const count = async () => String((await run("kv range two/1 two/4 --count-only")).out);
+    for (const verb of ["del", "del --in-steps", "revert --since 1h", "undelete --since 1h", "undo 2"]) {
+      const { code, err } = await run(`kv ${verb} two/1 two/3`);
+      expect(err, verb).to.match(/once for each.*--range \(USAGE\)/);
+      expect([code, await count()]).to.deep.equal([2, "3\n"]);
+    }
+    const { revision } = JSON.parse(String((await run("kv del two/1 two/3 --range --json")).out)) as {
+      revision: number;
+    };
+    const { err } = await run(`kv revert two/1 two/3 --range --from-revision ${revision} --dry-run`);
+    expect(await count()).to.equal("1\n");
+    await run(/to do exactly this: raftkv (.*)/.exec(err)?.[1] ?? "");
+    expect(await count()).to.equal("3\n");
+  });
+
+  it("of any key is taken back by an undelete from the empty key only with --yes", async () => {
+    await run("kv put token revoked");
+    await run("kv del token");
+    const line = "kv undelete  --prefix --since 1h --partial";
+    expect((await run(line)).err).to.match(/--yes .*\(NOT_CONFIRMED\)/);
+    expect([(await run(`${line} --dry-run`)).code, (await run("kv get token")).code]).to.deep.equal([0, 1]);
+    expect([(await run(`${line} --yes`)).code, (await run("kv get token")).code]).to.deep.equal([0, 0]);
+  });
 
   it("of all keys below a lone slash needs --yes", async () => {
     await run("kv put /b kept");

@@ -51,6 +51,16 @@ describe("raftkv kv ls", () => {
       { key: "a/9999", keyBase64: null, isFolder: false },
       { key: "a/z/", keyBase64: null, isFolder: true },
     ]);
+    for (const [limit, more] of [
+      [2, true],
+      [10_001, true],
+      [10_002, false],
+    ] as const)
+      expect(JSON.parse(String((await run(`kv ls a/ --json --limit ${limit}`)).out))).to.deep.equal({
+        revision,
+        entries: listed.entries.slice(0, limit),
+        more,
+      });
     expect(String((await run("kv ls none/ --json")).out)).to.equal(`{"revision":${revision},"entries":[]}\n`);
   });
 

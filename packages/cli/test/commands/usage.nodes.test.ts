@@ -124,6 +124,9 @@ describe("raftkv top --clients", () => {
     const figures = clientFiguresOf(before, [sample("n1", answered), sample("n2", answered)]);
     expect(figures.holders).to.deep.equal([{ ...held, connections: 4, watches: 6 }]);
     expect(figures.missing.map(({ name }) => name)).to.deep.equal(["n2"]);
+    const size = { columns: Infinity, rows: Infinity };
+    expect(clientLines(figures, size)).not.to.include("no client is active");
+    expect(clientLines({ ...figures, missing: [] }, size)).to.include("no client is active");
   });
 
   it("adds up the members' rates, through a restart, and fits a small screen", () => {

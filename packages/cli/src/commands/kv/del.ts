@@ -15,7 +15,7 @@ import { spanOf } from "../../export/chunks.js";
 import { deleteInSteps } from "./delete-in-steps.js";
 import type { Deleted } from "./delete-in-steps.js";
 import { keyNotFound } from "./get.js";
-import { YES, rangeOptions, refuseEmptyStart } from "./options.js";
+import { RANGE, YES, rangeOptions, refuseEmptyStart, refuseTwoKeys } from "./options.js";
 import { lineOnKeys, undeleteLine } from "./undelete-line.js";
 
 interface DelArguments extends ClusterOptions, KeyArguments {
@@ -32,7 +32,7 @@ async function remove(
 ): Promise<DeleteResult<Uint8Array> & Pick<Deleted, "times">> {
   if (argv.inSteps) {
     if (keys instanceof Uint8Array)
-      throw usageError("--in-steps needs a range: add --prefix, --from-key or END");
+      throw usageError("--in-steps needs a range: add --prefix, --from-key or END --range");
     if (argv.prev) throw usageError("--in-steps and --prev cannot be used together: `export` the keys first");
     return deleteInSteps(context, argv, spanOf(keys));
   }
@@ -49,6 +49,7 @@ async function remove(
 }
 
 async function del(context: Context, argv: DelArguments): Promise<ExitCode> {
+  refuseTwoKeys(argv);
   const keys = keysOf(argv);
   if (!argv.yes) refuseEmptyStart(keys, "delete");
   const { revision, deleted, previous = [], times } = await remove(context, argv, keys);
@@ -81,6 +82,7 @@ export function delCommand(parser: Argv, chosen: Chosen): Argv {
     "delete a key, or a range of keys at one revision",
     (command) =>
       rangeOptions(command)
+        .option("range", RANGE)
         .option("prev", flagOption("also print the deleted keys and values"))
         .option(
           "in-steps",
@@ -90,7 +92,7 @@ export function delCommand(parser: Argv, chosen: Chosen): Argv {
         .example("$0 kv del greeting", "exits with 1 if the key does not exist")
         .example("$0 kv del user/ --prefix", "all keys that start with `user/`")
         .example("$0 kv del log/ --prefix --in-steps", "millions of keys; run it again if it is interrupted")
-        .example("$0 kv del a c", "all keys from `a` up to, but excluding, `c`"),
+        .example("$0 kv del a c --range", "all keys from `a` up to, but excluding, `c`"),
     chosen.runs(del),
   );
 }

@@ -9,7 +9,8 @@ import { suggested } from "../../connect/suggestion.js";
 import { argumentBytes, encodedBytes, shownBytes } from "../../input/byte-text.js";
 import type { Encoding } from "../../input/byte-text.js";
 import { lineOf } from "../../input/key-value-text.js";
-import { clusterOptions, encodingOption } from "../../input/shared-options.js";
+import { wholeNumber } from "../../input/numbers.js";
+import { clusterOptions, encodingOption, textOption } from "../../input/shared-options.js";
 import { bytesFields, sayChunk } from "../../output/output.js";
 import { readOptions } from "./options.js";
 
@@ -23,12 +24,14 @@ export function lsCommand(parser: Argv, chosen: Chosen): Argv {
     (command) =>
       readOptions(clusterOptions(command, "the time limit for each page"))
         .positional("prefix", { type: "string", describe: "a folder such as shop/; omit it for the top" })
+        .option("limit", textOption("the maximum number of entries", "all"))
         .option("key-encoding", encodingOption("keys"))
         .example("$0 kv ls shop/", "a folder ends with a slash"),
     chosen.runs(async (context, argv) => {
       const { consistency, json, keyEncoding } = argv;
       const prefix = argumentBytes("PREFIX", argv.prefix ?? "", keyEncoding);
       const point = readPointOf(argv);
+      let left = argv.limit === undefined ? Infinity : wholeNumber("--limit", argv.limit, 1);
       const shown = (key: Uint8Array) =>
         context.out.isTTY === true ? shownBytes(key, keyEncoding) : encodedBytes(key, keyEncoding);
       await withClient(context, argv, async (client, timeoutMs) => {
@@ -37,15 +40,18 @@ export function lsCommand(parser: Argv, chosen: Chosen): Argv {
           const part = await client.list(prefix, {
             after,
             consistency,
-            limit: PART_ENTRIES,
+            limit: Math.min(left, PART_ENTRIES),
             revision,
             timeoutMs,
           });
-          ({ more, revision } = part);
+          ({ revision } = part);
+          left -= part.entries.length;
+          more = part.more && left > 0;
+          const tail = argv.limit === undefined ? "]}\n" : `],"more":${part.more}}\n`;
           const head = after === undefined ? `{"revision":${revision},"entries":[` : ",";
           const objects = () =>
             part.entries.map(({ isFolder, key }) => JSON.stringify({ ...bytesFields("key", key), isFolder }));
-          if (json) await sayChunk(context, `${head}${objects().join()}${more ? "" : "]}\n"}`);
+          if (json) await sayChunk(context, `${head}${objects().join()}${more ? "" : tail}`);
           else await sayChunk(context, Buffer.concat(part.entries.map(({ key }) => lineOf(shown(key)))));
           after = part.entries.at(-1)?.key;
         }

@@ -5,6 +5,7 @@ import { readPointOptions } from "../../connect/read-point.js";
 import { spanOf } from "../../export/chunks.js";
 import { parseLongDuration } from "../../input/duration.js";
 import { END, keyRangeOptions } from "../../input/key-arguments.js";
+import type { KeyArguments } from "../../input/key-arguments.js";
 import {
   clusterOptions,
   consistencyOption,
@@ -30,6 +31,16 @@ export function refuseEmptyStart(keys: Uint8Array | Range<Uint8Array>, verb: str
   throw usageError(
     `nothing was changed: ${cause}; add --yes to ${verb} all keys in that range`,
     "NOT_CONFIRMED",
+  );
+}
+
+export const RANGE = flagOption("all keys from KEY up to, but excluding, END");
+
+/** Somebody who names two keys may mean only those, as with `rm`. @throws {CliError} USAGE. */
+export function refuseTwoKeys({ end, prefix, range }: Pick<KeyArguments, "end" | "prefix" | "range">): void {
+  if (end === undefined || prefix || range === true) return;
+  throw usageError(
+    "nothing was changed: for two keys, run the command once for each; for all keys from KEY up to END, add --range",
   );
 }
 

@@ -12,7 +12,7 @@ import { isTimeAgo } from "../../input/timestamp.js";
 import { wholeNumber } from "../../input/numbers.js";
 import { flagOption, textOption } from "../../input/shared-options.js";
 import { printNote, sayTable } from "../../output/output.js";
-import { YES, rangeOptions, refuseEmptyStart } from "./options.js";
+import { YES, rangeOptions, refuseEmptyStart, refuseTwoKeys } from "./options.js";
 import { RevertNote } from "./revert-note.js";
 import type { Begun, Span } from "./revert-note.js";
 import { previewJson, previewRow } from "./revert-preview.js";
@@ -28,7 +28,6 @@ interface RevertArguments extends UndeleteArguments {
   readonly fromRevision: string | undefined;
   readonly toRevision: string | undefined;
   readonly keepUndos: boolean;
-  readonly yes: boolean;
   readonly valueEncoding: Encoding;
 }
 
@@ -185,6 +184,7 @@ class RevertRun {
 }
 
 async function revert(context: Context, argv: RevertArguments): Promise<ExitCode> {
+  refuseTwoKeys(argv);
   const revertRun = new RevertRun(context, argv);
   if (!argv.yes && !argv.dryRun) refuseEmptyStart(keysOf(argv), "revert");
   const result = await run(

@@ -38,7 +38,8 @@ export function lineOnKeys(
   const flags = [
     ...(argv.prefix ? ["--prefix"] : []),
     ...(argv.fromKey ? ["--from-key"] : []),
-    ...(command === "revert" && ["", "/"].includes(argv.key) ? ["--yes"] : []),
+    ...(argv.end === undefined || argv.prefix || command === "history" ? [] : ["--range"]),
+    ...(["revert", "undelete"].includes(command) && ["", "/"].includes(argv.key) ? ["--yes"] : []),
     ...(argv.keyEncoding === "raw" ? [] : ["--key-encoding", argv.keyEncoding]),
   ];
   const operands = [argv.key, ...(argv.end === undefined ? [] : [argv.end])];

@@ -18,7 +18,7 @@ import {
 import { wholeNumber } from "../../input/numbers.js";
 import { flagOption, requiredOperand, textOption } from "../../input/shared-options.js";
 import { Progress, throttled } from "../../output/progress-lines.js";
-import { rangeOptions } from "./options.js";
+import { RANGE, YES, rangeOptions, refuseEmptyStart, refuseTwoKeys } from "./options.js";
 import { undeleteLine } from "./undelete-line.js";
 import { report } from "./undo-report.js";
 import type { Result } from "./undo-report.js";
@@ -33,6 +33,7 @@ export interface UndeleteArguments extends RevertArguments, KeyArguments {
   readonly since: string | undefined;
   readonly until: string | undefined;
   readonly by: string | undefined;
+  readonly yes: boolean;
 }
 
 type Revert = (client: Client, options: UndoOptions) => Promise<Result>;
@@ -122,6 +123,7 @@ async function undo(
   argv: RevertArguments & OptionalKeyArguments & { readonly revision: string },
 ): Promise<ExitCode> {
   const revision = wholeNumber("REVISION", argv.revision, 1);
+  refuseTwoKeys(argv);
   const keys = rangeOrAll(argv);
   const result = await run(context, argv, (client, options) => client.undo(revision, { ...options, keys }));
   if (!argv.json && !argv.partial && result.skipped.some(({ reason }) => reason === "changed"))
@@ -163,7 +165,9 @@ export function sayTimes({ err }: Context, { since, until }: ReturnType<typeof s
 }
 
 async function undelete(context: Context, argv: UndeleteArguments): Promise<ExitCode> {
+  refuseTwoKeys(argv);
   const keys = keysOf(argv);
+  if (!argv.yes && !argv.dryRun) refuseEmptyStart(keys, "undelete");
   const isSingleKey = keys instanceof Uint8Array;
   if (argv.since === undefined && !isSingleKey)
     throw usageError(
@@ -194,6 +198,7 @@ async function undelete(context: Context, argv: UndeleteArguments): Promise<Exit
 
 export function revertOptions<T>(parser: Argv<T>) {
   return parser
+    .option("range", RANGE)
     .option("partial", flagOption("revert the other keys even if some must be skipped"))
     .option("dry-run", flagOption("only check what would happen"))
     .epilogue(
@@ -230,6 +235,7 @@ export function undeleteCommand(parser: Argv, chosen: Chosen): Argv {
         .option("since", textOption("only deletions after this time: 2h, 09:41; required for a range"))
         .option("until", textOption("only deletions up to this time"))
         .option("by", textOption("only deletions by this user, client name or address"))
+        .option("yes", YES)
         .example("$0 kv undelete orders/17", "one key")
         .example(
           "$0 kv undelete orders/ --prefix --since 30m --by ann",
