@@ -1,4 +1,5 @@
 import type { Client } from "@raftkv/client";
+import { CliError, EXIT } from "@raftkv/base/command";
 import { isRefusal } from "../export/naming.js";
 import { RETRY_MS, pause, statesOf } from "./follow.js";
 import type { Following, State } from "./follow.js";
@@ -22,10 +23,13 @@ export interface Wanted extends Pick<Settings, "revision" | "writtenAt" | "diges
  * Yields a program's environment at the start and after each change. Keys that expire are left out, as by `config show`,
  * or a program that keeps a session or a registration under the prefix would be restarted for ever.
  * @param present holds the variables that are already set.
+ * @param isOptional allows an environment without settings.
+ * @throws {CliError} KEY_NOT_FOUND if there are no settings at the start, unless they are optional.
  */
 export async function* environmentsOf(
   following: Following,
   present: Readonly<Record<string, string | undefined>>,
+  isOptional = false,
 ): AsyncGenerator<Wanted, void, undefined> {
   const { consistency, prefix, warn } = following;
   const wantedOf = (client: Client, { digest, revision, values, writtenAt }: Settings): Wanted => {
@@ -44,10 +48,6 @@ export async function* environmentsOf(
   for await (const state of statesOf(following)) {
     const settings = await newestSettings(state, following);
     if (settings === null) continue;
-    if (settings.values.size === 0) warn(`there are no settings under ${JSON.stringify(prefix)}`);
-    // An empty cluster in place of ours may have registrations already.
-    if (settings.values.size === 0 && state.client !== (source ?? state.client)) continue;
-    source = state.client;
     for (const name of earlier?.values.keys() ?? []) {
       const { kind, kv } = settings.stored.keys.get(idOf(Buffer.from(prefix + name))) ?? {};
       if (kind === "ttl" || kind === "lease")
@@ -55,6 +55,15 @@ export async function* environmentsOf(
           `the setting ${JSON.stringify(name)} is left out, because revision ${kv?.modRevision} has made it expire: write it without a time to live or a lease`,
         );
     }
+    if (settings.values.size === 0) {
+      const lack = `there are no settings under ${JSON.stringify(prefix)}`;
+      if (!isOptional && source === null)
+        throw new CliError("KEY_NOT_FOUND", EXIT.negative, `${lack}; --optional starts without them`);
+      warn(lack);
+      // A running program keeps its settings. An empty cluster in place of ours may have registrations already.
+      if (!isOptional || state.client !== (source ?? state.client)) continue;
+    }
+    source = state.client;
     earlier = settings;
     yield wantedOf(state.client, settings);
   }

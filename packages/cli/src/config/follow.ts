@@ -1,10 +1,12 @@
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "@raftkv/client";
-import { patiently, willPass } from "@raftkv/client/internal";
+import { TYPES_KEY, WITH_TYPES, patiently, willPass } from "@raftkv/client/internal";
 import { visible } from "@raftkv/node/visible-text";
 import type { Context } from "@raftkv/base/command";
 import { CliError } from "@raftkv/base/command";
+import { typesIn } from "../formats/types.js";
+import type { Types } from "../formats/types.js";
 import { COPIES, LOCK_ENTRY } from "./fleet/keys.js";
 import { isOfQueue } from "./stored.js";
 
@@ -27,6 +29,9 @@ export interface State {
   readonly revision: number;
   /** The values by their names below the prefix, in order. */
   readonly values: ReadonlyMap<string, string>;
+  readonly types: Types;
+  /** Aborts once there is a newer state, or the following has ended. */
+  readonly outdated: AbortSignal;
 }
 
 const isShown = (key: string, value: string | undefined): boolean =>
@@ -85,22 +90,30 @@ async function keepMirroring(
 ): Promise<void> {
   const ended = once(signal, "abort");
   let hasBegun = false;
+  let latest = new AbortController();
+  signal.addEventListener("abort", () => latest.abort());
   const mirrorOnce = async (client: Client): Promise<void> => {
     const report = (): void => {
       const shown = [...mirror].filter(([key, value]) => isShown(key, value));
       const named = shown.map(([key, value]) => [key.slice(prefix.length), value] as const);
+      const settings = named.filter(([name]) => !name.endsWith(TYPES_KEY));
+      latest.abort();
+      latest = new AbortController();
       onState({
         client,
         revision: mirror.revision,
-        values: new Map(named.toSorted(([one], [other]) => (one < other ? -1 : 1))),
+        values: new Map(settings.toSorted(([one], [other]) => (one < other ? -1 : 1))),
+        types: typesIn(named),
+        outdated: latest.signal,
       });
     };
     const mirror = await client.mirror(
       { prefix },
       {
+        ...WITH_TYPES,
         consistency,
         signal: patiently(signal),
-        onInvalid: (_key, { message }) => warn(`${message}, and is left out`),
+        onInvalid: (_key, { message }) => warn(`${message}, so that write is ignored`),
         onChange(changes) {
           if (changes.some(({ key, previous, value }) => isShown(key, value) || isShown(key, previous)))
             report();

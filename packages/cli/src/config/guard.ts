@@ -35,7 +35,7 @@ interface Surroundings {
 
 export function guarded(plan: Plan, { busyKeys, operationsMax, prefix, stored }: Surroundings): Guarded {
   const { changes, kept } = plan;
-  const settings = [...stored.keys.values()].filter(({ kind }) => kind === "setting");
+  const settings = [...stored.keys.values()].filter(({ kind }) => kind === "setting" || kind === "types");
   const isLarge = settings.length > operationsMax / 2;
   const isUnnoticed = isLarge && changes.every(({ value }) => value === null);
   const writes = isUnnoticed ? [...changes, ...oldestOf(kept, stored)] : changes;

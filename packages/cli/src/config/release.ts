@@ -8,11 +8,12 @@ import type { KeyChange } from "../export/key-batches.js";
 import { inUnusedBranch } from "../export/key-changes.js";
 import { isRefusal, quoted } from "../export/naming.js";
 import { operationsLimit } from "../export/operations-limit.js";
+import type { Types } from "../formats/types.js";
 import { guarded } from "./guard.js";
 import type { Guarded } from "./guard.js";
 import { planOf } from "./plan.js";
 import type { Change, Plan } from "./plan.js";
-import { idOf, readStored } from "./stored.js";
+import { holdsTypes, idOf, readStored } from "./stored.js";
 
 const ATTEMPTS_MAX = 40;
 const PAUSE_MS = { step: 20, most: 500 };
@@ -23,6 +24,7 @@ interface ReleaseOptions {
   readonly inSteps: boolean;
   readonly deletesMax: number;
   readonly yes: boolean;
+  readonly types: Types;
 }
 
 function keyChangeOf({ key, value }: Change): KeyChange {
@@ -48,20 +50,21 @@ export class Release {
 
   async write(client: Client): Promise<void> {
     const prefix = this.#prefix;
-    const { dryRun, inSteps, prune } = this.#options;
+    const { dryRun, inSteps, prune, types } = this.#options;
     const operationsMax = await operationsLimit(client);
     const busyKeys = new Set<string>();
     /** The keys that were written after this revision count as busy. */
     let busySince: number | null = null;
     for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt += 1) {
       const stored = await readStored(client, prefix);
-      const plan = planOf(this.#entries, stored, prune);
+      const plan = planOf(this.#entries, stored, prune, types);
       if (plan.changes.length === 0) return;
       this.#checkDeletions(plan);
       if (busySince !== null) {
         const written = { revision: stored.revision, minModRevision: busySince + 1, keysOnly: true };
         for await (const { key } of client.range({ prefix }, written))
-          if (!prune || stored.keys.get(idOf(key))?.kind !== "setting") busyKeys.add(idOf(key));
+          if (!holdsTypes({ key }) && (!prune || stored.keys.get(idOf(key))?.kind !== "setting"))
+            busyKeys.add(idOf(key));
       }
       const txn = guarded(plan, { prefix, stored, busyKeys, operationsMax });
       const size = txn.compares.length + txn.writes.length;
@@ -90,18 +93,20 @@ export class Release {
   /** A prefix that is too short, as after an unset variable, has the settings of other programs. */
   #checkDeletions({ changes, kept }: Plan): void {
     const { deletesMax, yes } = this.#options;
-    const deleted = changes.filter(({ value }) => value === null);
+    const isDeletion = (change: Change): boolean => change.value === null && !holdsTypes(change);
+    const deleted = changes.filter(isDeletion);
     const [first] = deleted;
     if (first === undefined) return;
     const what = `${counted(deleted.length, "setting")} under ${quoted(this.#prefix)}, such as ${quoted(first.key)}`;
-    if (deleted.length + this.changes.filter(({ value }) => value === null).length > deletesMax)
+    if (deleted.length + this.changes.filter(isDeletion).length > deletesMax)
       throw new CliError(
         "TOO_LARGE",
         EXIT.refused,
         `the release would delete ${what}, and --max-deletes is ${deletesMax}`,
       );
-    const staying =
-      kept.length + changes.filter(({ previous, value }) => previous !== null && value !== null).length;
+    const staying = [...kept, ...changes].filter(
+      (one) => one.previous !== null && one.value !== null && !holdsTypes(one),
+    ).length;
     const folderOf = ({ key }: { readonly key: Uint8Array }): string =>
       idOf(key.subarray(0, Buffer.from(key).indexOf("/", this.#prefix.length) + 1));
     const ownFolders = new Set([idOf(new Uint8Array()), ...this.#entries.map(folderOf)]);

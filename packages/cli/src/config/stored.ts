@@ -1,7 +1,7 @@
 // Reads the keys under a prefix, and tells the settings from the keys that programs keep there.
 import { QUEUE_KEY } from "@raftkv/base";
 import type { Client, KeyValue, RangeOptions } from "@raftkv/client";
-import { expiringKeysAt } from "@raftkv/client/internal";
+import { TYPES_KEY, expiringKeysAt } from "@raftkv/client/internal";
 import { spanOf } from "../export/chunks.js";
 
 export const isOfQueue = (key: string): boolean => QUEUE_KEY.test(key);
@@ -10,9 +10,11 @@ export const isOfQueue = (key: string): boolean => QUEUE_KEY.test(key);
 export const idOf = (key: Uint8Array): string => Buffer.from(key).toString("latin1");
 export const keyOf = (id: string): Buffer => Buffer.from(id, "latin1");
 
+export const holdsTypes = ({ key }: { readonly key: Uint8Array }): boolean => idOf(key).endsWith(TYPES_KEY);
+
 export interface StoredKey {
   readonly kv: KeyValue<Uint8Array>;
-  readonly kind: "setting" | "ttl" | "lease" | "queue";
+  readonly kind: "setting" | "ttl" | "lease" | "queue" | "types";
 }
 
 /** The keys under a prefix at one revision, by `idOf` and in order, without the records of streams. */
@@ -37,10 +39,8 @@ export async function readStored(
   const keys = new Map<string, StoredKey>();
   for (const kv of entries) {
     const id = idOf(kv.key);
-    keys.set(id, {
-      kv,
-      kind: isOfQueue(id) ? "queue" : kv.lease !== 0 ? "lease" : expiring.has(id) ? "ttl" : "setting",
-    });
+    const kind = isOfQueue(id) ? "queue" : kv.lease !== 0 ? "lease" : expiring.has(id) ? "ttl" : "setting";
+    keys.set(id, { kv, kind: holdsTypes(kv) ? "types" : kind });
   }
   return { revision, keys };
 }

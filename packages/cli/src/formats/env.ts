@@ -4,13 +4,17 @@ import type { Pair, Warn } from "./tree.js";
 
 const NAME = /^\s*(?:export\s+)?([\w.-]+)(?:\s*=|:(?=\s))(\s*)/;
 const COMMENT = /^\s*(?:#|$)/;
+/** dotenv skips these lines: comments, also those of INI files, their sections, and a name without a value. */
+const SKIPPED = /^\s*(?:[#;[]|$|(?:export\s+)?([\w.-]+)\s*(?:#|$))/;
 /** Hosting services put JSON in quotes without escaping those inside, so the last quote before a comment closes it. */
 const LOOSELY_QUOTED = /^(["'`]).*?\1(?=\s+#|\s*$)/s;
 
 export function* assignmentsOf(text: string, warn: Warn): Generator<Pair> {
   for (let at = 0, line = 1; at < text.length; at = endOfLine(text, at) + 1, line += 1) {
     const statement = text.slice(at, endOfLine(text, at));
-    if (COMMENT.test(statement)) continue;
+    const skipped = SKIPPED.exec(statement);
+    if (skipped?.[1] !== undefined) warn(`line ${line} has only a name, and is left out`);
+    if (skipped !== null) continue;
     const [head, key = "", space = ""] = NAME.exec(statement) ?? [];
     if (head === undefined)
       throw badLine(line, "is not NAME=value, with a name of letters, digits, _, . and -");

@@ -13,7 +13,7 @@ import { parseJson } from "./json.js";
 import { propertiesOf } from "./properties.js";
 import { consulPairs, linePairs } from "./records.js";
 import { BYTES_MAX, Extent, badLine, beyond, pathsOf } from "./tree.js";
-import type { Pair, Warn } from "./tree.js";
+import type { OnMember, Pair, Warn } from "./tree.js";
 import { parseYaml } from "./yaml.js";
 
 const WARNINGS_MAX = 20;
@@ -21,13 +21,11 @@ const KEYS_MAX = 1_000_000;
 /** YAML's parser needs over a hundred times the file's size in memory. */
 const YAML_BYTES_MAX = 8 * 1024 * 1024;
 
-const READERS: Readonly<
-  Record<Format, (text: string, warn: Warn, document: number | null) => Iterable<Pair>>
-> = {
+const READERS: Readonly<Record<Format, (text: string, warn: Warn, reading: Reading) => Iterable<Pair>>> = {
   env: assignmentsOf,
-  json: (text, warn) => pathsOf(parseJson(text), warn),
-  yaml: (text, warn, document) => pathsOf(parseYaml(text, warn, document), warn),
-  properties: (text, _warn, document) => propertiesOf(text, document),
+  json: (text, warn, { onMember }) => pathsOf(parseJson(text), warn, onMember),
+  yaml: (text, warn, { document, onMember }) => pathsOf(parseYaml(text, warn, document), warn, onMember),
+  properties: (text, _warn, { document }) => propertiesOf(text, document),
   consul: consulPairs,
   lines: linePairs,
 };
@@ -38,26 +36,20 @@ interface Reading {
   readonly into: Buffer;
   /** The document to read, counted from 1. Null refuses a file with several. */
   readonly document: number | null;
-  /** Returns the warnings about a pair that only this caller has. */
-  readonly doubtsOf?: (pair: Pair) => string[];
-  /** Whether a warning refuses the file. */
-  readonly isStrict?: boolean;
-  readonly onWarning?: () => void;
+  readonly onMember?: OnMember;
 }
 
-/** Reads and checks a whole file, and prints its warnings. @throws {CliError} BAD_INPUT, TOO_LARGE, NOT_CONFIRMED. */
+/** Reads and checks a whole file, and prints its warnings. @throws {CliError} BAD_INPUT, TOO_LARGE. */
 export async function readEntries(
   { err }: Output,
   input: NamedInput,
-  { document, doubtsOf, format, into, isStrict = false, onWarning }: Reading,
+  reading: Reading,
 ): Promise<ExportEntry[]> {
+  const { format, into } = reading;
   const { chunks, kind, name } = input;
   let warnings = 0;
-  let refusal = "";
   const warn = (text: string): void => {
-    onWarning?.();
-    if (isStrict && refusal === "") refusal = text;
-    else if ((warnings += 1) <= WARNINGS_MAX) err.write(`warning: ${text}\n`);
+    if ((warnings += 1) <= WARNINGS_MAX) err.write(`warning: ${text}\n`);
   };
   if (kind?.id === "export" || kind?.id === "etcd-json")
     throw usageError(`${name} is ${kind.says}, without --format`, "BAD_INPUT");
@@ -67,14 +59,12 @@ export async function readEntries(
     throw (error as CliError).code === "TOO_LARGE" ? new CliError("TOO_LARGE", EXIT.refused, message) : error;
   });
   try {
-    const pairs = READERS[format](plainTextOf(bytes), warn, document);
+    const pairs = READERS[format](plainTextOf(bytes), warn, reading);
     const mayRepeatKeys = format === "env" || format === "properties" || format === "lines";
-    const onPair = (pair: Pair): void => doubtsOf?.(pair).forEach(warn);
-    const entries = entriesOf(pairs, into, mayRepeatKeys ? warn : null, onPair);
+    const entries = entriesOf(pairs, into, mayRepeatKeys ? warn : null);
     if (entries.length === 0) throw usageError("it holds no keys", "BAD_INPUT");
     if (warnings > WARNINGS_MAX)
       err.write(`warning: ${warnings - WARNINGS_MAX} more like these are not shown\n`);
-    if (refusal !== "") throw usageError(`${refusal}; --yes stores it anyway`, "NOT_CONFIRMED");
     return entries;
   } catch (error) {
     if (!(error instanceof CliError)) throw error;
@@ -95,12 +85,7 @@ function plainTextOf(bytes: Buffer): string {
 }
 
 /** @param onRepeat is null for a format in which a repeated key is a mistake. */
-function entriesOf(
-  pairs: Iterable<Pair>,
-  into: Buffer,
-  onRepeat: Warn | null,
-  onPair: (pair: Pair) => void,
-): ExportEntry[] {
+function entriesOf(pairs: Iterable<Pair>, into: Buffer, onRepeat: Warn | null): ExportEntry[] {
   const entries = new Map<string, ExportEntry>();
   const extent = new Extent();
   for (const { line, ttlMs = 0, ...pair } of pairs) {
@@ -110,7 +95,6 @@ function entriesOf(
     if (streamOfKey(key) !== null)
       throw badLine(line, "has a key that is reserved for the records of a stream");
     extent.add(line, key.length + value.length);
-    onPair({ line, ...pair });
     const name = key.toString("latin1");
     const earlier = entries.get(name);
     if (earlier !== undefined) {

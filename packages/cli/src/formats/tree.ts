@@ -14,8 +14,6 @@ export type Tree = { readonly line: number } & (
       readonly text: string;
       /** This is the JSON for a word that only YAML knows, such as `False`. Null means that readers disagree on it. */
       readonly json?: string | null;
-      /** This is set for YAML's text without quotes. */
-      readonly isPlain?: true;
     }
   | { readonly kind: "list"; readonly items: Tree[] }
   | { readonly kind: "object"; readonly members: Map<string, Tree> }
@@ -59,18 +57,18 @@ export function addMember(members: Map<string, Tree>, name: string, value: Tree)
   members.set(name, value);
 }
 
-/** Returns a scalar as typed, and anything else as JSON whose numbers are as typed. */
-export const valueOf = (tree: Tree, warn?: Warn): string => ("text" in tree ? tree.text : jsonOf(tree, warn));
+/** Is called for each scalar within a list, in order. It may return a text to write in the scalar's place. */
+type OnScalar = (scalar: Extract<Tree, { text: string }>) => string | void;
 
-function jsonOf(tree: Tree, warn: Warn | undefined): string {
-  if (tree.kind === "list") return `[${tree.items.map((item) => jsonOf(item, warn)).join()}]`;
+/** Returns a scalar as typed, and anything else as JSON whose numbers are as typed. */
+export const valueOf = (tree: Tree, onScalar?: OnScalar): string =>
+  "text" in tree ? tree.text : jsonOf(tree, onScalar);
+
+function jsonOf(tree: Tree, onScalar: OnScalar | undefined): string {
+  if (tree.kind === "list") return `[${tree.items.map((item) => jsonOf(item, onScalar)).join()}]`;
   if (tree.kind === "object")
-    return `{${[...tree.members].map(([name, value]) => `${JSON.stringify(name)}:${jsonOf(value, warn)}`).join()}}`;
-  if (tree.json === null)
-    warn?.(
-      `line ${tree.line} has a value in a list that is stored as text, but may mean a number or a boolean: put it in quotes, or write it as in JSON`,
-    );
-  return tree.json ?? (tree.kind === "string" ? JSON.stringify(tree.text) : tree.text);
+    return `{${[...tree.members].map(([name, value]) => `${JSON.stringify(name)}:${jsonOf(value, onScalar)}`).join()}}`;
+  return onScalar?.(tree) ?? tree.json ?? (tree.kind === "string" ? JSON.stringify(tree.text) : tree.text);
 }
 
 /** Picks one of a file's documents, of which Spring has one for each profile. @param wanted counts from 1. */
@@ -95,17 +93,22 @@ export interface Pair {
   readonly key: string | Buffer;
   readonly value: string | Buffer;
   readonly ttlMs?: number;
-  /** JSON and YAML say more than a key keeps: the type of a value, and whether a slash was part of a name. */
-  readonly written?: { readonly tree: Tree; readonly hasSlash: boolean };
 }
 
-const isFolder = (tree: Tree): boolean => tree.kind === "object" && tree.members.size > 0;
+export const isFolder = (tree: Tree): boolean => tree.kind === "object" && tree.members.size > 0;
+
+/** Gets what JSON and YAML say beyond a key: the value's type, and whether a slash in the name would split it. */
+export type OnMember = (member: { path: string; name: string; tree: Tree; isSplit: boolean }) => void;
 
 /**
  * Turns nested objects into keys such as `a/b`. A list stays one value, because with a key for each item, importing a
  * shorter list later would leave old items behind.
  */
-export function* pathsOf(tree: Tree, warn: Warn, path = "", hasSlash = false): Generator<Pair> {
+export function* pathsOf(tree: Tree, warn: Warn, onMember?: OnMember, path = ""): Generator<Pair> {
+  const onScalar: OnScalar = ({ json, line }) => {
+    if (json === null)
+      warn(`line ${line} has a value in a list that is stored as text, though YAML may mean another type`);
+  };
   if (tree.kind !== "object")
     throw badLine(
       tree.line,
@@ -115,8 +118,8 @@ export function* pathsOf(tree: Tree, warn: Warn, path = "", hasSlash = false): G
     // `a/b` comes back as one name if `a` has a value beside it.
     const sibling = tree.members.get(name.split("/", 1)[0] ?? "");
     const isSplit = name.includes("/") && (sibling === undefined || isFolder(sibling) || isFolder(value));
-    const written = { tree: value, hasSlash: hasSlash || isSplit };
-    if (isFolder(value)) yield* pathsOf(value, warn, `${path}${name}/`, written.hasSlash);
-    else yield { line: value.line, key: path + name, value: valueOf(value, warn), written };
+    onMember?.({ path: path + name, name, tree: value, isSplit });
+    if (isFolder(value)) yield* pathsOf(value, warn, onMember, `${path}${name}/`);
+    else yield { line: value.line, key: path + name, value: valueOf(value, onScalar) };
   }
 }

@@ -5,12 +5,14 @@ import { assignmentsOf } from "./env.js";
 import { parseJson } from "./json.js";
 import { DEPTH_MAX, JSON_LITERAL, valueOf } from "./tree.js";
 import type { Tree } from "./tree.js";
-import { parseYaml } from "./yaml.js";
+import type { Type, Types } from "./types.js";
+import { parseYaml, untypedScalar } from "./yaml.js";
 
 export const WRITTEN_FORMATS = ["env", "json", "yaml"] as const;
 export type WrittenFormat = (typeof WRITTEN_FORMATS)[number];
 
 type Setting = readonly [name: string, value: string];
+/** A setting has its value as the format writes it. */
 type Members = Map<string, string | Members>;
 
 /** Half of the levels that a file may have are for the folders, and the others for the lists in the values. */
@@ -29,13 +31,20 @@ export function cannotHold(format: string, shownKey: string, why: string): CliEr
 }
 
 /** @param prefix names the keys in errors. @throws {CliError} INVALID_VALUE. */
-export function fileText(settings: readonly Setting[], format: WrittenFormat, prefix: string): string {
+export function fileText(
+  settings: readonly Setting[],
+  format: WrittenFormat,
+  prefix: string,
+  types: Types = new Map(),
+): string {
   const refuse = (name: string, why: string): never => {
     throw cannotHold(format, JSON.stringify(prefix + name), why);
   };
   if (settings.some(([name]) => name === "")) refuse("", "it has no name below the prefix");
   if (format === "env") return settings.map((setting) => envLine(setting, refuse)).join("");
-  const members = nested(settings, 1);
+  const spell = format === "json" ? jsonValue : yamlValue;
+  const spelled = settings.map(([name, value]) => [name, spell(value, types.get(name)?.type)] as const);
+  const members = nested(spelled, types, "", 1);
   if (members.size === 0) return "{}\n";
   return format === "json" ? `${jsonText(members, "")}\n` : yamlText(members, "");
 }
@@ -65,27 +74,29 @@ function succeeds(test: () => boolean): boolean {
 }
 
 /** Turns `a/b` into `b` within `a`. If `a` has a value of its own, `a/b` stays one name beside it. */
-function nested(settings: readonly Setting[], level: number): Members {
+function nested(settings: readonly Setting[], types: Types, path: string, level: number): Members {
   const names = new Set(settings.map(([name]) => name));
   const members = new Map<string, string | Setting[]>();
   for (const [name, value] of settings) {
-    const [folder = ""] = name.split("/", 1);
+    const starts = name.split("/").map((_, at, parts) => parts.slice(0, at + 1).join("/"));
+    const folder = starts.findLast((start) => types.get(path + start)?.name === start) ?? starts[0] ?? "";
     const inner = members.get(folder) ?? [];
     if (names.has(folder) || level === FOLDER_LEVELS_MAX || typeof inner === "string")
       members.set(name, value);
     else if (inner.push([name.slice(folder.length + 1), value]) === 1) members.set(folder, inner);
   }
   return new Map(
-    [...members].map(([name, inner]) => [name, typeof inner === "string" ? inner : nested(inner, level + 1)]),
+    [...members].map(([name, inner]) => [
+      name,
+      typeof inner === "string" ? inner : nested(inner, types, `${path}${name}/`, level + 1),
+    ]),
   );
 }
 
-function inQuotes(text: string): string {
-  return JSON.stringify(text).replaceAll(
-    UNPRINTABLE,
-    (found) => `\\u${found.charCodeAt(0).toString(16).padStart(4, "0")}`,
-  );
-}
+const printable = (json: string): string =>
+  json.replaceAll(UNPRINTABLE, (found) => `\\u${found.charCodeAt(0).toString(16).padStart(4, "0")}`);
+
+const inQuotes = (text: string): string => printable(JSON.stringify(text));
 
 /** A key has no type. Its value is written as a number, a boolean or a list if no reader would change it that way. */
 export function isTyped(value: string, parse: (text: string) => Tree): boolean {
@@ -97,8 +108,36 @@ export function isTyped(value: string, parse: (text: string) => Tree): boolean {
   );
 }
 
+/** A `put` may have changed the value since its type was recorded, so the type counts only where it still fits. */
+function jsonValue(value: string, type?: Type | null): string {
+  if (type === "text") return inQuotes(value);
+  if (isTyped(value, parseJson) || isList(value, type)) return value;
+  if (type !== "bare") return inQuotes(value);
+  const { json, kind } = untypedScalar(value);
+  // YAML's versions disagree on the base of a number such as 0755, so that stays text.
+  const isNumber = json === null && Number.isFinite(Number(value)) && !/^[+-]?0\d/.test(value);
+  return kind === "literal" ? value : isNumber ? String(Number(value)) : (json ?? inQuotes(value));
+}
+
+function yamlValue(value: string, type?: Type | null): string {
+  const isBare = (text: string): boolean => JSON_LITERAL.test(text) || untypedScalar(text).json !== undefined;
+  if (isList(value, type)) {
+    const bare = new Set(type);
+    let at = 0;
+    return printable(
+      valueOf(parseJson(value), ({ text }) => (bare.has(at++) && isBare(text) ? text : undefined)),
+    );
+  }
+  const looksTyped = type !== "text" && isTyped(value, (text) => parseYaml(text, () => undefined));
+  return looksTyped || (type === "bare" && isBare(value)) ? value : yamlWord(value);
+}
+
+const isList = (value: string, type?: Type | null): type is readonly number[] =>
+  Array.isArray(type) &&
+  succeeds(() => Array.isArray(JSON.parse(value)) && valueOf(parseJson(value)) === value);
+
 function jsonText(value: string | Members, indent: string): string {
-  if (typeof value === "string") return isTyped(value, parseJson) ? value : inQuotes(value);
+  if (typeof value === "string") return value;
   const lines = [...value].map(
     ([name, inner]) => `${indent}  ${inQuotes(name)}: ${jsonText(inner, `${indent}  `)}`,
   );
@@ -115,7 +154,7 @@ function yamlText(members: Members, indent: string): string {
     const word = yamlWord(name);
     const start = word.length > YAML_NAME_MAX ? `${indent}? ${word}\n${indent}:` : `${indent}${word}:`;
     if (typeof value !== "string") return `${start}\n${yamlText(value, `${indent}  `)}`;
-    return `${start} ${isTyped(value, (text) => parseYaml(text, () => undefined)) ? value : yamlWord(value)}\n`;
+    return value === "" ? `${start}\n` : `${start} ${value}\n`;
   });
   return lines.join("");
 }

@@ -19,6 +19,9 @@ const NULL = /^(?:~|Null|NULL|)$/;
 /** Some or all YAML readers take these for a boolean or a number, such as `no`, `0755` and `.5`, but JSON has no such form. */
 const DOUBTFUL =
   /^(?:yes|no|on|off|[+-]?(?:\d[\d_]*(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?|0[xob][\da-f]+|[+-]?\.inf|\.nan)$/i;
+/** Some YAML readers take these for a date or a time, or for a number of base 60. */
+const DATE_OR_BASE_60 =
+  /^(?:\d{4}-\d\d?-\d\d?(?:[Tt ][\d:.]*\d ?(?:Z|[+-][\d:]*\d)|[Tt ][\d:.]*\d)?|[+-]?[1-9][\d_]*(?::[0-5]?\d)+)$/;
 /** These tags make a scalar mean what it would mean without quotes. */
 const LITERAL_TAG = /:(?:int|float|bool|null)$/;
 /** Any other tag, such as `!vault` or `!include`, means that the text is not the value. */
@@ -59,12 +62,13 @@ function* tokensOf(text: string, lines: LineCounter): Generator<CST.Token> {
   yield* parser.end();
 }
 
-function untypedScalar(text: string, line: number): Tree {
+/** Returns what a text means without quotes. */
+export function untypedScalar(text: string, line = 1): Extract<Tree, { text: string }> {
   if (JSON_LITERAL.test(text)) return { kind: "literal", line, text };
   const scalar = { kind: "string", line, text } as const;
   if (BOOLEAN.test(text)) return { ...scalar, json: text.toLowerCase() };
   if (NULL.test(text)) return { ...scalar, json: "null" };
-  return DOUBTFUL.test(text) ? { ...scalar, json: null } : { ...scalar, isPlain: true };
+  return DOUBTFUL.test(text) || DATE_OR_BASE_60.test(text) ? { ...scalar, json: null } : scalar;
 }
 
 /** Converts the library's nodes to a `Tree`. It resolves aliases and merge keys, and limits size and depth. */

@@ -57,7 +57,7 @@ const chain = (count: number, make: (before: string) => string): string =>
   `a0: &a0 x\n${Array.from({ length: count }, (_, at) => `a${at + 1}: &a${at + 1} ${make(`*a${at}`)}\n`).join("")}`;
 /** Files that must be refused. "secret" marks a value that the error message must not quote. */
 const BAD: readonly (readonly [format: string, text: string, cause: RegExp])[] = [
-  ["env", 'A="1\n2"\nsecret\n', /line 3 is not NAME=value/],
+  ["env", 'A="1\n2"\na secret\n', /line 3 is not NAME=value/],
   ["env", "A=1\nB=secret\xfc\n", /line 2 is not UTF-8/],
   ["env", "A\0=\u00001\0", /line 1 is not UTF-8/],
   ["env", 'A="C:\\new"', /line 1 .*single quotes/],
@@ -118,6 +118,13 @@ describe("raftkv import --format", () => {
       expect(await must("export")).to.equal(before);
     });
   }
+
+  it("skips the lines of a .env file that dotenv skips", async () => {
+    const text = "; A=0\n[db]\nA=1\nB\nexport C # why\n  [x] D=1\nE=[1];\n";
+    expect(keysIn(await must("import --format env --dry-run", { input: Buffer.from(text) }))).to.deep.equal(
+      parse(text),
+    );
+  });
 
   for (const [format, text, cause] of BAD)
     it(`writes nothing and quotes no value for ${format} with ${cause}`, async () => {

@@ -4,6 +4,7 @@ import type { Client } from "@raftkv/client";
 import { startCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { directoryForEachTest } from "@raftkv/kit";
+import { parse } from "yaml";
 import { guarded } from "../../dist/config/guard.js";
 import { planOf } from "../../dist/config/plan.js";
 import { readStored } from "../../dist/config/stored.js";
@@ -79,8 +80,6 @@ describe("raftkv config apply and show", () => {
       expect(err).to.match(/3 settings .*--yes \(NOT_CONFIRMED\)/);
     }
     expect(await prune("apps/first")).to.include({ code: 0, err: "" });
-    const typed = await run("config apply - --format json --prune --into apps/ --yes", '{"port":"8080"}');
-    expect(typed.err).to.match(/would keep no setting.*\(NOT_CONFIRMED\)/);
     expect(await prune("apps/ --yes")).to.include({ code: 0, err: "" });
     expect(await must("config show apps/")).to.equal("K0=1\n");
   });
@@ -97,8 +96,8 @@ describe("raftkv config apply and show", () => {
     expect(await prune({ prod: { K0: 2 } })).to.include({ code: 0, err: "" });
   });
 
-  it("refuses exactly the settings that do not come back as they were written, unless --yes is given", async () => {
-    const changed = [
+  it("gives each setting of a YAML file back with its type, and stores it as typed", async () => {
+    const bare = [
       "False",
       "~",
       "",
@@ -106,48 +105,79 @@ describe("raftkv config apply and show", () => {
       "0755",
       "1.10",
       "1e3",
+      ".5",
+      "0x1F",
+      "2030-01-01",
+      "1:30",
+      "null",
+      "20",
+    ];
+    const others = [
       '"20"',
       "'true'",
       '"[1]"',
-      "2030-01-01",
-      "9007199254740993",
-    ];
-    const same = [
-      "false",
-      "null",
-      "20",
-      "1.5",
-      "text",
       '"no"',
-      '"1.10"',
       '""',
-      "[80, a]",
-      "{}",
       '"2030-01-01"',
+      "{}",
+      '[no, "no", {a: 0644, b: "0644"}, 2030-01-01]',
     ];
-    const lines = [...changed, ...same].map((value, at) => `k${at}: ${value}\n`);
-    for (const value of [...changed, "[no]", "{a/b: 1}", "{a: {c: 1}, a/b: 1}", "{a: 1, a/b: {c: 1}}"]) {
-      const { code, err } = await run("config apply - --format yaml --into typed", `a: 1\nk: ${value}`);
-      expect(err, value).to.match(/: line 2\b.*--yes .*\(NOT_CONFIRMED\)/);
-      expect([code, await client.count({ prefix: "typed/" })]).to.deep.equal([2, 0]);
+    const names = [
+      "{a/b: 1}",
+      "{a: {c: 1}, a/b: 1}",
+      "{a: 1, a/b: {c: '1'}}",
+      "{/: {/x: ~}}",
+      "{__proto__: '1'}",
+    ];
+    for (const [at, value] of [...bare, ...others, ...names].entries()) {
+      const [into, file] = [`typed/${at}/`, `k: ${value}\n`];
+      await must(`config apply - --format yaml --into ${into}`, file);
+      const shown = await must(`config show ${into} --format yaml`);
+      for (const version of ["1.1", "1.2"] as const)
+        expect(parse(shown, { version }), `${file} as ${shown}`).to.deep.equal(parse(file, { version }));
+      if (bare.includes(value)) expect((await client.get(`${into}k`))?.text()).to.equal(value);
+      if (!value.match(/0755|0644/))
+        expect(JSON.parse(await must(`config show ${into} --format json`)), file).to.deep.equal(parse(file));
+      expect(await must(`config apply - --format yaml --into ${into} --prune`, shown)).to.equal(
+        "nothing to change\n",
+      );
     }
-    for (const value of same)
-      await must("config apply - --format yaml --into typed --dry-run", `k: ${value}`);
-    const { code, err } = await run(
-      "config apply - --format yaml --into typed --yes --in-steps",
-      `a/b: {c: x}\n${lines.join("")}`,
-    );
-    expect(code).to.equal(0);
-    expect(err.match(/(?<=file gets ")[^"]+/g)).to.deep.equal(["a/b/c", ...changed.map((_, at) => `k${at}`)]);
-    expect(err).to.include('"k0" as text: write false').and.not.include("0755");
   });
 
-  it("stores a quoted number from JSON only with --yes, and from a .env file as it is", async () => {
-    const apply = (more: string, file: string) => run(`config apply - --into pin --format ${more}`, file);
-    expect((await apply("json", '{\n"pin": "1234"}')).err).to.match(/line 2: .*"pin" without its quotes/);
-    expect((await apply("json --yes", '{"pin": "1234"}')).code).to.equal(0);
-    expect((await apply("env", 'zip="1234"\ncost=$a')).code).to.equal(0);
-    expect(await must("config show pin")).to.equal("cost='$a'\npin=1234\nzip=1234\n");
+  it("keeps the types in the release's revision, for any prefix, and hides their keys", async () => {
+    const file = { db: { port: "5432", host: "a" }, "a/b": 1, list: ["\u2028"] };
+    const apply = (settings: object, more = "") =>
+      must(`config apply - --format json --into pin${more}`, JSON.stringify(settings));
+    const shown = async (prefix = "pin"): Promise<unknown> =>
+      JSON.parse(await must(`config show ${prefix} --format json`));
+    expect(await apply(file))
+      .to.match(/^4 added, 0 changed, 0 deleted/m)
+      .and.not.contain("types");
+    expect([await shown(), await shown("pin/db")]).to.deep.equal([file, file.db]);
+    expect(parse(await must("config show pin --format yaml"))).to.deep.equal(file);
+    expect(await run("config show pin/db")).to.deep.equal({ code: 0, err: "", out: "host=a\nport=5432\n" });
+    await must("import", (await must("export pin/ --prefix")).replaceAll('"pin/', '"copy/'));
+    expect(await shown("copy")).to.deep.equal(file);
+
+    const retyped = await apply({ db: { port: 5432 } });
+    expect(await shown()).to.deep.equal({ ...file, db: { port: 5432, host: "a" } });
+    await undo(retyped);
+    await apply({ db: { user: "1" } });
+    await client.put("pin/db/port", "5433");
+    expect(await shown("pin/db")).to.deep.equal({ host: "a", port: "5433", user: "1" });
+    await apply({ db: { port: 1, host: "a" }, a: { b: 1 } }, " --prune --max-deletes 2");
+    expect(await client.count({ prefix: "pin/" })).to.equal(3);
+  });
+
+  it("quotes a value that a put has given to a bare setting", async () => {
+    await must("config apply - --format yaml --into bare", "a:\nb: [no]\nc: [no]");
+    const values = { a: "x: y", b: '["x]"]', c: "[no" };
+    for (const [name, value] of Object.entries(values)) await client.put(`bare/${name}`, value);
+    for (const format of ["json", "yaml"])
+      expect(parse(await must(`config show bare --format ${format}`))).to.deep.equal({
+        ...values,
+        b: ["x]"],
+      });
   });
 
   it("takes back what `show` prints without --yes", async () => {
@@ -344,6 +374,7 @@ describe("raftkv config apply and show", () => {
       ["apply - --format env --into bad --in-steps", `${numbered(30)}Z=${"x".repeat(2_000_000)}`, '"bad/Z"'],
       ["apply - --format env --into bad", `A=1\nZ=${"x".repeat(2_000_000)}`, '"bad/Z"'],
       ["apply - --format json --into bad --yes", '{"queues/q/v1/job/1": ""}', "belongs to a queue"],
+      ["apply - --format env --into bad", ".raftkv-types=1", "reserved"],
       ["show bad", "", "no settings"],
       ["show bytes --format json", "", '"bytes/A"'],
       ["show nested", "", '"nested/a/b"'],

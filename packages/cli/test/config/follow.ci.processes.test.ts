@@ -82,15 +82,45 @@ describe("raftkv config watch and run", () => {
     writeFileSync(join(cwd(), "hold"), "");
     await (await client.lock("shop/lock")).release();
     await apply("A=2\nB=2");
-    await apply('{"a/b": 1}');
     await apply("A=$(id)");
     rmSync(join(cwd(), "hold"));
     await watch.printed(/done.*done.*done/s);
     expect(read("log")).to.equal("A=1\nB=1\nA=2\nB=2\nA='$(id)'\n");
-    expect(watch.output()).to.match(/^done\ndone\nwarning: .*"shop\/a\/b".*\ndone\n$/);
+    expect(watch.output()).to.match(/^done\ndone\ndone\n$/);
     expect(statSync(join(cwd(), "real.env")).mode & 0o777).to.equal(0o640);
     expect(lstatSync(join(cwd(), "shop.env")).isSymbolicLink()).to.equal(true);
     expect(await start("watch shop", ["no-such-program"]).ended()).to.equal(127);
+    await apply(JSON.stringify({ A: "it's$ecret" }));
+    expect([await watch.ended(), read("real.env")]).to.deep.equal([5, "A='$(id)'\n"]);
+    expect(watch.output()).to.match(/"shop\/A".*INVALID_VALUE/);
+  });
+
+  it("watch repeats a failed command until a newer release takes its place, and follows the types", async () => {
+    const { apply, start } = await world(1);
+    await apply('{"A": 1}');
+    const script = "grep '\"1\"' shop.json";
+    const watch = start("watch shop --to shop.json", ["sh", "-c", script]);
+    await watch.printed(/exited with 1.*exited with 1/s);
+    await apply('{"A": "1"}');
+    await watch.printed(/"A": "1"/);
+    expect(JSON.parse(read("shop.json"))).to.deep.equal({ A: "1" });
+  });
+
+  it("run starts no program without settings unless they are optional, and keeps a running one", async () => {
+    const { apply, client, start } = await world(1);
+    const print = ["sh", "-c", 'echo "pool ${POOL-none}"; exec sleep 600'];
+    const refused = start("run shop", print);
+    expect([await refused.ended(), refused.output().includes("pool")]).to.deep.equal([1, false]);
+    const optional = start("run shop --optional", print);
+    await optional.printed(/pool none/);
+    await apply('{"POOL": "1"}');
+    const copy = start("run shop", print);
+    for (const one of [copy, optional]) await one.printed(/pool 1/);
+    await client.delete({ prefix: "shop/" });
+    await Promise.all([copy.printed(/no settings/), optional.printed(/pool 1.*pool none/s)]);
+    await apply("POOL=2");
+    await copy.printed(/pool 2/);
+    expect(copy.output()).not.to.contain("pool none");
   });
 
   it("both wait for a majority at their start, unless stale settings will do @long", async () => {
@@ -257,7 +287,7 @@ describe("raftkv config watch and run", () => {
     await apply("POOL=0\nOTHER=1");
     const [show = ""] = /config show .*(?= \|)/.exec((await status("--wait")).out) ?? [];
     expect(show).to.include(endpoints);
-    expect(JSON.parse(await must(show))).to.deep.equal({ POOL: 20, SET: 1 });
+    expect(await must(show)).to.equal("POOL: 20\nSET: 1\n");
   });
 
   it("status takes no copy that overrides the bad setting for proof @long", async () => {
@@ -270,7 +300,7 @@ describe("raftkv config watch and run", () => {
     expect((await status("--wait")).out).to.include("kv undo");
     await apply("POOL=0\nOTHER=1");
     const [show = ""] = /config show .*(?= \|)/.exec((await status("--wait")).out) ?? [];
-    expect(JSON.parse(await must(show))).to.deep.equal({ POOL: 20 });
+    expect(await must(show)).to.equal("POOL: 20\n");
   });
 
   it("an undone release blocks no other, although its failed copy was stopped @long", async () => {

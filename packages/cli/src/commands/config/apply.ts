@@ -3,6 +3,7 @@ import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
 import { CliError, EXIT, usageError } from "@raftkv/base/command";
 import type { Change } from "../../config/plan.js";
 import { Release } from "../../config/release.js";
+import { holdsTypes } from "../../config/stored.js";
 import { ownAuthor, withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
 import { dataInput } from "../../connect/login.js";
@@ -10,7 +11,8 @@ import { suggested, withEndpoints } from "../../connect/suggestion.js";
 import type { ExportEntry } from "../../export/export-reader.js";
 import { formatOfName } from "../../formats/formats.js";
 import { readEntries } from "../../formats/read-entries.js";
-import { roundTripDoubts } from "../../formats/round-trip.js";
+import { collecting } from "../../formats/types.js";
+import type { Types } from "../../formats/types.js";
 import { shownBytes } from "../../input/byte-text.js";
 import { openInput } from "../../input/files/named-input.js";
 import { wholeNumber } from "../../input/numbers.js";
@@ -34,12 +36,13 @@ interface ApplyArguments extends ClusterOptions {
   readonly yes: boolean;
 }
 
-/** `needsYes` says whether the file was read only because of --yes. */
+/** Returns the file's keys, and adds its members to `types`. */
 async function readFile(
   context: Context,
   argv: ApplyArguments,
-  into: Buffer,
-): Promise<{ readonly entries: ExportEntry[]; readonly needsYes: boolean }> {
+  prefix: string,
+  types: Types,
+): Promise<ExportEntry[]> {
   const document = argv.document === undefined ? null : wholeNumber("--document", argv.document, 1);
   const input = await openInput(context, argv.file, () => dataInput(argv, context));
   try {
@@ -49,12 +52,8 @@ async function readFile(
       throw usageError(`the format of ${input.name} is unknown: give --format ${FORMATS.join("|")}`);
     if (document !== null && (format === "env" || format === "json"))
       throw usageError(`--document needs YAML or properties, but ${input.name} is read as ${format}`);
-    const isTyped = format === "json" || format === "yaml";
-    let needsYes = false;
-    const onWarning = (): void => void (needsYes = isTyped);
-    const reading = { format, into, document, doubtsOf: roundTripDoubts, onWarning };
-    const entries = await readEntries(context, input, { ...reading, isStrict: isTyped && !argv.yes });
-    return { entries, needsYes };
+    const onMember = collecting(types, prefix);
+    return await readEntries(context, input, { format, into: Buffer.from(prefix), document, onMember });
   } finally {
     input.close();
   }
@@ -116,10 +115,9 @@ async function apply(context: Context, argv: ApplyArguments): Promise<ExitCode> 
   const prefix = prefixArgument("--into", argv.into);
   const deletesMax =
     argv.maxDeletes === undefined ? Infinity : wholeNumber("--max-deletes", argv.maxDeletes, 0);
-  const { entries, needsYes } = await readFile(context, argv, Buffer.from(prefix));
-  // A pipeline that gives --yes for its values has not agreed to delete every setting.
-  const yes = argv.yes && (!needsYes || deletesMax < Infinity);
-  const release = new Release(entries, Buffer.from(prefix), { ...argv, deletesMax, yes });
+  const types: Types = new Map();
+  const entries = await readFile(context, argv, prefix, types);
+  const release = new Release(entries, Buffer.from(prefix), { ...argv, deletesMax, types });
   const { revisions } = release;
   try {
     await withClient(context, argv, (client) => release.write(client));
@@ -133,7 +131,9 @@ async function apply(context: Context, argv: ApplyArguments): Promise<ExitCode> 
         "; either the whole file was applied or nothing: run the command again, and `kv history` shows the revision";
     throw error;
   }
-  const { changes } = release;
+  // The keys of the types are listed only if nothing else explains the new revision.
+  const ofSettings = release.changes.filter((change) => !holdsTypes(change));
+  const changes = ofSettings.length > 0 ? ofSettings : release.changes;
   const undo = undoLine(context, withEndpoints(context, argv), prefix, revisions);
   // Settings hold passwords, and a pipe usually leads to a log.
   const hidesValues = argv.hideValues || !(argv.showValues || context.out.isTTY === true);
@@ -163,7 +163,7 @@ export function applyCommand(parser: Argv, chosen: Chosen): Argv {
         .option("dry-run", flagOption("print the differences, and write nothing"))
         .option("hide-values", flagOption("print only the keys that differ, also on a terminal"))
         .option("show-values", flagOption("print the old and new values, also into a pipe or a file"))
-        .option("yes", flagOption("allow large deletions, and values that come back changed"))
+        .option("yes", flagOption("allow large deletions"))
         .option("in-steps", flagOption("use several transactions if one is too small"))
         .epilogue(
           "An unchanged file writes nothing. --prune leaves streams, queues and keys that expire alone. The last line " +

@@ -11,7 +11,7 @@ import { findEndpoints } from "../../connect/endpoints.js";
 import { checkOf } from "../../connect/url-check.js";
 import { nonEmptyText, textArgument } from "../../input/byte-text.js";
 import { parseDuration } from "../../input/duration.js";
-import { textOption } from "../../input/shared-options.js";
+import { flagOption, textOption } from "../../input/shared-options.js";
 import { commandArgument, followOptions, followingOf, prefixArgument } from "./options.js";
 import type { FollowArguments } from "./options.js";
 
@@ -23,6 +23,7 @@ interface RunArguments extends FollowArguments {
   readonly minUptime: string | undefined;
   readonly check: string | undefined;
   readonly grace: string;
+  readonly optional: boolean;
 }
 
 function fleetOf(context: Context, { check, lock, minUptime }: RunArguments, prefix: string): Fleet | null {
@@ -90,7 +91,8 @@ async function run(context: Context, argv: RunArguments, command: readonly strin
   const done = new AbortController();
   let restarter: Restarter | null = null;
   let ended: Promise<number> | null = null;
-  for await (const wanted of environmentsOf(followingOf(context, argv, prefix, done.signal), context.env)) {
+  const following = followingOf(context, argv, prefix, done.signal);
+  for await (const wanted of environmentsOf(following, context.env, argv.optional)) {
     restarter ??= new Restarter(wanted, { program, graceMs, fleet, say });
     restarter.want(wanted);
     ended ??= withSignals(restarter).finally(() => done.abort());
@@ -113,6 +115,7 @@ export function runCommand(parser: Argv, chosen: Chosen): Argv {
           textOption("how long a copy must stay up before the next one restarts", MIN_UPTIME),
         )
         .option("check", textOption("a URL that must answer too before the next copy restarts"))
+        .option("optional", flagOption("run the program also if the prefix has no settings"))
         .epilogue(
           "Variables that are already set win. With --lock, a copy that does not stay up keeps the turn, so the others " +
             "keep their old settings. Signals are forwarded, and the exit code is the program's own.",

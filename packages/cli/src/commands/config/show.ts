@@ -1,11 +1,13 @@
 import type { Argv } from "yargs";
 import type { Chosen, Context, ExitCode } from "@raftkv/base/command";
 import { CliError, EXIT, counted } from "@raftkv/base/command";
+import { settingsIn } from "../../config/settings.js";
 import { readStored } from "../../config/stored.js";
 import { withClient } from "../../connect/cluster-request.js";
 import { readPointOf, revisionOf } from "../../connect/read-point.js";
 import type { ReadPointArguments } from "../../connect/read-point.js";
 import { quoted } from "../../export/naming.js";
+import { typesIn } from "../../formats/types.js";
 import { WRITTEN_FORMATS, cannotHold, fileText } from "../../formats/write.js";
 import type { WrittenFormat } from "../../formats/write.js";
 import { clusterOptions, textOption } from "../../input/shared-options.js";
@@ -23,13 +25,13 @@ async function show(context: Context, argv: ShowArguments): Promise<ExitCode> {
   const prefix = prefixArgument("PREFIX", argv.prefix);
   const { consistency, format = argv.json ? "json" : "env" } = argv;
   const point = readPointOf(argv);
-  const { keys } = await withClient(context, argv, async (client) =>
+  const stored = await withClient(context, argv, async (client) =>
     readStored(client, Buffer.from(prefix), {
       consistency,
       revision: await revisionOf(context, client, point),
     }),
   );
-  const settings = [...keys.values()]
+  const settings = [...stored.keys.values()]
     .filter(({ kind }) => kind === "setting")
     .map(({ kv }) => {
       const key = textOf(kv.key);
@@ -38,7 +40,8 @@ async function show(context: Context, argv: ShowArguments): Promise<ExitCode> {
         throw cannotHold(format, quoted(kv.key), "it or its value is not UTF-8; use `raftkv export`");
       return [key.slice(prefix.length), value] as const;
     });
-  const leftOut = keys.size - settings.length;
+  const ofTypes = settingsIn(stored, prefix, ["types"]).values;
+  const leftOut = stored.keys.size - settings.length - ofTypes.size;
   if (leftOut > 0)
     context.err.write(`left out ${counted(leftOut, "key")} with a lease, a time to live or a queue\n`);
   if (settings.length === 0)
@@ -47,7 +50,7 @@ async function show(context: Context, argv: ShowArguments): Promise<ExitCode> {
       EXIT.negative,
       `there are no settings under ${JSON.stringify(prefix)}`,
     );
-  await sayChunk(context, fileText(settings, format, prefix));
+  await sayChunk(context, fileText(settings, format, prefix, typesIn(ofTypes)));
   return EXIT.done;
 }
 
@@ -61,7 +64,7 @@ export function showCommand(parser: Argv, chosen: Chosen): Argv {
         .epilogue("Applying the output changes nothing. Streams, queues and keys that expire are left out.")
         .example("$0 config show shop/ --format yaml --at 1h", "the settings of an hour ago")
         .example(
-          "$0 config show staging/ --format json | $0 config apply - --format json --into live/",
+          "$0 config show staging/ --format yaml | $0 config apply - --format yaml --into live/",
           "copy them",
         ),
     chosen.runs(show),

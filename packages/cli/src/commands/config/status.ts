@@ -30,8 +30,8 @@ function undoOf(
 ): string {
   const line = suggested.bind(null, context, withEndpoints(context, argv));
   if (isUndo) return line(["kv", "undo", `${good + 1}`]);
-  const show = line(["config", "show", "--revision", `${good}`, "--format", "json"], [prefix]);
-  return `${show} | ${line(["config", "apply", "-", "--format", "json", `--into=${prefix}`, "--prune", "--yes"])}`;
+  const show = line(["config", "show", "--revision", `${good}`, "--format", "yaml"], [prefix]);
+  return `${show} | ${line(["config", "apply", "-", "--format", "yaml", `--into=${prefix}`, "--prune", "--yes"])}`;
 }
 
 async function status(context: Context, argv: StatusArguments): Promise<ExitCode> {

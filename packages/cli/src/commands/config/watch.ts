@@ -2,8 +2,8 @@ import { readFile, stat } from "node:fs/promises";
 import type { Argv } from "yargs";
 import type { Chosen, Context } from "@raftkv/base/command";
 import { Child, untilSignalled } from "@raftkv/launcher";
-import { CliError, EXIT, formatDuration, usageError } from "@raftkv/base/command";
-import { statesOf, warningOnce } from "../../config/follow.js";
+import { EXIT, formatDuration, usageError } from "@raftkv/base/command";
+import { RETRY_MS, pause, statesOf, warningOnce } from "../../config/follow.js";
 import type { State } from "../../config/follow.js";
 import { replaceFile } from "../../config/replace-file.js";
 import { unlessSet, variablesOf } from "../../config/variables.js";
@@ -21,6 +21,7 @@ const FORMATS = [...WRITTEN_FORMATS, "nginx"] as const;
 const NOT_RUN = new Set([126, 127]);
 /** A command that has run for this long causes a warning. */
 const HUNG_MS = 30_000;
+const RETRY_MS_MAX = 30_000;
 
 interface WatchArguments extends FollowArguments {
   readonly prefix: string;
@@ -52,47 +53,42 @@ async function watch(context: Context, argv: WatchArguments, command: readonly s
   const graceMs = parseDuration("--grace", argv.grace);
   const target = targetOf(context, argv);
   const warn = warningOnce(context);
-  const textOf = ({ values }: State, format: (typeof FORMATS)[number]): string =>
+  const textOf = ({ types, values }: State, format: (typeof FORMATS)[number]): string =>
     format === "nginx"
       ? upstreamsText(values, (name) =>
           warn(`${JSON.stringify(prefix + name)} is left out: its value is not HOST:PORT`),
         )
-      : fileText([...values], format, prefix);
-  let isFirst = true;
+      : fileText([...values], format, prefix, types);
+  const runCommand = ({ revision, values }: State): Promise<number> => {
+    const env = target === null ? unlessSet(variablesOf(values, warn), context.env) : {};
+    // A command may start a server in the background, which must not hold up the next release.
+    const child = new Child(command, context, { graceMs, env, isLeavingLeftovers: true });
+    const hung = `${command[0]} has run for ${formatDuration(HUNG_MS)} at revision ${revision}, and later changes wait until it ends`;
+    const timer = setTimeout(warn, HUNG_MS, hung);
+    return child.run().finally(() => clearTimeout(timer));
+  };
+  // The cluster may be new, and not yet have the settings that the file still has. Upstreams come and go.
+  let earlierFile = target?.format === "nginx" ? null : target;
   return untilSignalled(async (signal) => {
     for await (const state of statesOf(followingOf(context, argv, prefix, signal))) {
       if (state.values.size === 0) {
-        // The cluster may be new, and not yet have the settings that the file still has. Upstreams come and go.
         const isKept =
-          isFirst &&
-          target !== null &&
-          target.format !== "nginx" &&
-          (await hasMore(target.path, textOf(state, target.format)));
+          earlierFile !== null && (await hasMore(earlierFile.path, textOf(state, earlierFile.format)));
         warn(
-          `there are no keys under ${JSON.stringify(prefix)}${isKept ? `, so ${target.path} stays as it is` : ""}`,
+          `there are no keys under ${JSON.stringify(prefix)}${isKept ? `, so ${target?.path} stays as it is` : ""}`,
         );
         if (isKept) continue;
       }
-      try {
-        if (target !== null) await replaceFile(target.path, textOf(state, target.format));
-      } catch (error) {
-        if (isFirst || !(error instanceof CliError)) throw error;
-        context.err.write(
-          `warning: ${target?.path} stays as it was before revision ${state.revision}: ${error.message}\n`,
-        );
-        continue;
-      }
-      if (signal.aborted) break;
-      const env = target === null ? unlessSet(variablesOf(state.values, warn), context.env) : {};
-      // A command may start a server in the background, which must not hold up the next release.
-      const child = new Child(command, context, { graceMs, env, isLeavingLeftovers: true });
-      const hung = `${command[0]} has run for ${formatDuration(HUNG_MS)} at revision ${state.revision}, and later changes wait until it ends`;
-      const timer = setTimeout(warn, HUNG_MS, hung);
-      const code = await child.run().finally(() => clearTimeout(timer));
-      if (isFirst && NOT_RUN.has(code)) return code;
-      if (code !== 0)
+      earlierFile = null;
+      if (target !== null) await replaceFile(target.path, textOf(state, target.format));
+      for (let pauseMs = RETRY_MS; !signal.aborted; pauseMs = Math.min(2 * pauseMs, RETRY_MS_MAX)) {
+        const code = await runCommand(state);
+        if (code === 0) break;
+        if (NOT_RUN.has(code)) return code;
         context.err.write(`warning: ${command[0]} has exited with ${code} at revision ${state.revision}\n`);
-      isFirst = false;
+        await pause(pauseMs, state.outdated);
+        if (state.outdated.aborted) break;
+      }
     }
     return EXIT.done;
   });
@@ -110,7 +106,7 @@ export function watchCommand(parser: Argv, chosen: Chosen): Argv {
         .option("to", textOption("replace this file atomically before the command runs"))
         .option("format", { ...textOption("the format of the file", "by its name"), choices: FORMATS })
         .epilogue(
-          "Without --to, the command gets the settings as its environment. It never runs twice at a time. The format " +
+          "Without --to, the command gets the settings as its environment. It never runs twice at a time, and is repeated if it fails. The format " +
             "nginx has a `server` line for each value. Outages are waited out.",
         )
         .example("$0 config watch shop/ --to shop.json -- systemctl reload shop", "reload a service")
