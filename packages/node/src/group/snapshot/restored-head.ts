@@ -61,7 +61,9 @@ export function originOf(
 
 /** A root without a password comes from --initial-auth, so authentication that is off beside it was turned off (A12). */
 function closingOf(state: Checkpoint["state"]): Pick<RestoredFrom, "closesAt"> {
-  const { users } = new MachineState(FIRST_GROUP, (name) => state.get(name) ?? null);
+  const { users } = new MachineState(FIRST_GROUP, (name) =>
+    name === "users" ? (state.get(name) ?? null) : null,
+  );
   const root = users.named(ROOT);
   const missingSteps = root === null ? 2 : Number(!root.roles.includes(ROOT));
   const wasOpened = missingSteps === 0 && root?.secret.hash.length === 0;
