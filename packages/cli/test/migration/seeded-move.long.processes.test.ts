@@ -129,14 +129,14 @@ async function expectWayBack(move: Move, client: Client, random: Random): Promis
 
   const beforeRefusals = await etcd.contents();
   expect((await run("export --to-etcd ETCD")).said).to.contain("NOT_EMPTY");
-  expect((await run("export typo/ --prefix --to-etcd ETCD --replace")).end).to.equal(2);
+  expect((await run("export typo/ --prefix --to-etcd ETCD --replace --partial")).end).to.equal(2);
   expect(await etcd.contents()).to.deep.equal(beforeRefusals);
 
   const sessionSeconds = async (): Promise<number> =>
     ((await client.timeToLive("session"))?.remainingMs ?? 0) / 1_000;
   const secondsBefore = await sessionSeconds();
   const [exported] = await Promise.all([
-    run("export --to-etcd ETCD --replace"),
+    run("export --to-etcd ETCD --replace --partial"),
     delay(random.between(0, 100)).then(() => server.restart()),
   ]);
   expect(exported.said).to.match(/left out 1 stream.*both sides \w+ equal/s);
