@@ -117,7 +117,7 @@ export class Contents<Value> {
     const previous = this.values.get(key);
     if (value === undefined) this.values.delete(key);
     else this.values.set(key, value);
-    if (value !== undefined || previous !== undefined) changes.push({ key, value, previous });
+    if (value !== previous) changes.push({ key, value, previous });
   }
 }
 
