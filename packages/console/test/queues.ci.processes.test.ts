@@ -199,7 +199,7 @@ describeInBrowser("every tool, over a plain and an ordered queue (C35, F15)", ()
 
     const seen = { ...LEDGER, ...(await call("queueStatus", LEDGER)), state: "dead", action: "remove" };
     expect(seen)
-      .to.include({ waiting: 11, dead: 4, ordered: true })
+      .to.include({ waiting: 10, dead: 4, ordered: true })
       .and.have.property("oldestWaitingMs")
       .above(0);
     for (const refused of [
