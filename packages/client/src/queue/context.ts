@@ -1,8 +1,6 @@
 import { DEFAULT_LIMITS } from "@raftkv/protocol";
 import type { Limits } from "@raftkv/protocol";
 import type { Bytes } from "../base/bytes.js";
-import type { HistoryResult } from "../history/past.js";
-import type { HistoryOptions } from "../history/past-options.js";
 import type { RangeOptions, RangeResult } from "../kv/range-query.js";
 import type { Range } from "../model/key-range.js";
 import type { KeyValue } from "../model/key-value.js";
@@ -18,11 +16,17 @@ import { ClusterClock } from "./clock.js";
 import { Layout, endOf } from "./layout.js";
 import type { Isolation } from "./worker/isolation.js";
 
+interface History {
+  history(
+    key: string,
+    options: RequestOptions & { toRevision: number; limit: number },
+  ): Promise<{ readonly entries: readonly { readonly time: Date | null }[] }>;
+}
+
 /** The public `Client` methods on which queues are built. */
-export interface QueueClient extends RecipeClient {
+export interface QueueClient extends RecipeClient, History {
   put(key: string, value: Bytes, options?: PutFields & RequestOptions): Promise<unknown>;
   count(keys: Range, options?: GetOptions): Promise<number>;
-  history(key: string, options: HistoryOptions): Promise<HistoryResult>;
   stream(name: string): Stream<string>;
 }
 
@@ -32,8 +36,7 @@ export interface QueueReader {
     get(key: string, options: GetOptions): Promise<KeyValue<string> | null>;
     getRange(keys: Bounds, options: RangeOptions): Promise<RangeResult<string>>;
     count(keys: Bounds, options: GetOptions): Promise<number>;
-    history(key: string, options: HistoryOptions): Promise<{ entries: readonly { time: Date | null }[] }>;
-  };
+  } & History;
   readonly layout: Layout;
   readonly stm: Pick<StmContext, "prefix">;
 }

@@ -56,7 +56,7 @@ const writeItems: LateWriter<NewItem> = async (tx, items, { options, tries }) =>
   if (isUrgent) await Promise.all(ofKeys.map(ask));
   const [numbers, areTaken, requests] = await Promise.all([
     Promise.all(ofKeys.map(async ({ folder: { tail } }) => [tail, numberIn(await tx.get(tail))] as const)),
-    Promise.all(items.map((item) => item.id !== undefined && isTaken(tx, item, item.id))),
+    Promise.all(items.map((item) => isTaken(tx, item))),
     Promise.all(
       isUrgent ? [] : ofKeys.map(({ context, folder }) => context.client.get(folder.next, options)),
     ),
@@ -90,11 +90,8 @@ const writeItems: LateWriter<NewItem> = async (tx, items, { options, tries }) =>
   return true;
 };
 
-async function isTaken(
-  tx: Attempt,
-  { context: { clock, layout }, once }: NewItem,
-  id: string,
-): Promise<boolean> {
+async function isTaken(tx: Attempt, { context: { clock, layout }, id, once }: NewItem): Promise<boolean> {
+  if (id === undefined) return false;
   const read = (key: string) => tx.get(key);
   const [earlier, result] = await Promise.all([findItem(layout, id, read), once && read(layout.result + id)]);
   if (earlier?.kv || result) return true;

@@ -129,16 +129,18 @@ export async function removeKey(
   options: RequestOptions,
 ): Promise<boolean> {
   const atOnce = await removeAtOnce(context, key, options);
-  if (atOnce !== null) onProgress?.(atOnce);
-  for (let removed = 0; atOnce === null;) {
+  if (atOnce !== null) {
+    onProgress?.(atOnce);
+    return true;
+  }
+  for (let removed = 0; ;) {
     const plan = await dropStep(context, key, false, options);
     if (plan === null) return removed > 0;
     if ((await commitEach(context, [plan.step], options)) === 0) continue;
     removed += plan.count;
     onProgress?.(removed);
-    if (plan.isLast) break;
+    if (plan.isLast) return true;
   }
-  return true;
 }
 
 /**

@@ -1,3 +1,4 @@
+import type { Stm } from "@raftkv/client";
 import { until } from "@raftkv/kit";
 import { pause } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -78,11 +79,12 @@ describe("the adds to an ordered queue (C35)", () => {
     "repeat only the commit of a transaction or handler, however busy the key is, and need no await",
     onOneNode(async ({ client, cluster, jobs }) => {
       const [queue, rival] = [await filled(client, {}), await filled(await cluster.connect(), {})];
-      let [runs, isBusy, rivals] = [0, true, 0];
+      const done = new AbortController();
+      let [runs, rivals] = [0, 0];
       const rivalry = (async () => {
-        for (; isBusy; rivals += 1) await rival.add("a", 0);
+        for (; !done.signal.aborted; rivals += 1) await rival.add("a", 0);
       })();
-      const body = (item: number) => async (tx: Parameters<Parameters<typeof client.stm>[0]>[0]) => {
+      const body = (item: number) => async (tx: Stm) => {
         runs += 1;
         await tx.get(`seat/${item}`);
         await pause(50);
@@ -93,7 +95,7 @@ describe("the adds to an ordered queue (C35)", () => {
       for (const item of upTo(5)) await checkouts.add(5 + item);
       checkouts.work(({ data }, tx) => body(data)(tx), { concurrency: 5 });
       await Promise.all([...upTo(5).map((item) => client.stm(body(item))), reaches(checkouts)]);
-      isBusy = false;
+      done.abort();
       await rivalry;
       expect([runs, await client.count({ prefix: "seat/" })]).to.deep.equal([10, 10]);
       expect(await jobs.counts()).to.include({ waiting: 10 + rivals });
@@ -119,7 +121,7 @@ describe("the adds to an ordered queue (C35)", () => {
     it(
       `lose nothing if a handler adds to a key whose last item is just ending (${order})`,
       onOneNode(async ({ client, jobs }) => {
-        const queue = await filled(client, Object.fromEntries([...order].map((key) => [key, 1])));
+        const queue = await filled(client, Object.fromEntries(order.split("").map((key) => [key, 1])));
         const seen: string[] = [];
         for (const delayMs of upTo(12)) {
           seen.length = 0;
@@ -134,7 +136,7 @@ describe("the adds to an ordered queue (C35)", () => {
           await reaches(jobs);
           await worker.close();
           expect([seen.toSorted(), await leftOver(client)]).to.deep.equal([["a1", "a2", "b1"], 0]);
-          await filled(client, Object.fromEntries([...order].map((key) => [key, 1])));
+          await filled(client, Object.fromEntries(order.split("").map((key) => [key, 1])));
         }
       }),
     );

@@ -71,7 +71,7 @@ export function readQueue<Result>(
         if (more) cutCounts.add(bounds.start);
         return entries.length;
       },
-      async history(key, { toRevision = revision }) {
+      async history(key, { toRevision }) {
         const range = rangeOf({ start: key, end: `${key}\0` });
         const query = { range, fromRevision: 0, toRevision, limit: 1, isDeleted: false };
         const { revisions } = await machine.past.history(query, viewer);

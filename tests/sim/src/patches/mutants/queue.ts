@@ -6,11 +6,11 @@ const at = (file: string): string => `client/src/queue/worker/${file}.ts`;
 export const QUEUE_MUTANTS: readonly Mutant[] = [
   mutant("C15", "a job ends without the compare on its claim", at("batcher"), [".if(this.#isAlive)", ""]),
   mutant("C15", "a job ends without the compare on its entry", at("held-job"), [
-    "[this.#isUnchanged(), ...reads]",
+    "[this.#isUnchanged(), ...compares]",
     "reads",
   ]),
   mutant("C15", "a job ends although the handler's reads have changed", at("held-job"), [
-    "[this.#isUnchanged(), ...reads]",
+    "[this.#isUnchanged(), ...compares]",
     "[this.#isUnchanged()]",
   ]),
   mutant("C15", "the loser of a claim runs the job too", at("claimed-jobs"), ["key !== claim.key", "false"]),
