@@ -295,18 +295,29 @@ export class Attempt implements Stm {
     );
   }
 
+  /** Takes the place of a read. The commit fails if the key is not as assumed. */
+  assume(key: Bytes, kv: KeyValue | null): void {
+    this.#reads.set(this.#nameOf(key), kv);
+  }
+
+  /** Reads keys in one request, which sets the snapshot. It must come before any other read. */
+  async readFirst(keys: readonly Bytes[]): Promise<void> {
+    const names = keys.map((key) => this.#nameOf(key));
+    const firstRead = withAll(
+      this.#client.txn(),
+      [],
+      keys.map((key) => get(key)),
+    ).commit(this.#options());
+    this.#snapshot = firstRead;
+    for (const [at, result] of (await firstRead).results.entries())
+      this.#reads.set(names[at] as string, result.kind === "get" ? result.kv : null);
+  }
+
   async #read(name: string): Promise<KeyValue | null> {
     try {
       if (this.#snapshot !== null) return await this.#readAtSnapshot(name, this.#snapshot);
-      const firstRead = this.#client
-        .txn()
-        .then(get(keyOf(name)))
-        .commit(this.#options());
-      this.#snapshot = firstRead;
-      const [result] = (await firstRead).results;
-      const kv = result?.kind === "get" ? result.kv : null;
-      this.#reads.set(name, kv);
-      return kv;
+      await this.readFirst([keyOf(name)]);
+      return this.#reads.get(name) ?? null;
     } catch (error) {
       this.#readFailure ??= error as Error;
       throw error;

@@ -2,6 +2,7 @@
 import { RaftKvError } from "@raftkv/protocol";
 import { delay, performance, setImmediate } from "@raftkv/base/timers";
 import { willPass } from "../../base/passing.js";
+import { KeyValue } from "../../model/key-value.js";
 import { toMilliseconds } from "../../options/options.js";
 import type { RequestOptions } from "../../options/options.js";
 import type { Attempt, LateWriter } from "../../recipes/stm-attempt.js";
@@ -47,23 +48,34 @@ export function addAtCommit(tx: Attempt, item: NewItem): void {
   tx.atCommit(writeItems, item, item.folder.prefix);
 }
 
-const writeItems: LateWriter<NewItem> = async (tx, items, { options, tries }) => {
+/** @param lastTail is the tail as this client has just left it. The first try then reads nothing, and assumes no other change. */
+async function writeItems(
+  tx: Attempt,
+  items: readonly NewItem[],
+  { options, tries }: Parameters<LateWriter<NewItem>>[2],
+  lastTail: KeyValue | null = null,
+): Promise<boolean> {
   const ofKeys = [...new Map(items.map((item) => [item.folder.tail, item])).values()];
   const isUrgent = tries >= RACE.triesMax;
   // Without this request the add is only slower, so a refusal, as by a quota, is no reason to fail.
   const ask = ({ context, folder }: NewItem) =>
     context.client.put(folder.next, "", { ...options, ttlSeconds: 1 }).catch(() => {});
   if (isUrgent) await Promise.all(ofKeys.map(ask));
-  const [numbers, areTaken, requests] = await Promise.all([
-    Promise.all(ofKeys.map(async ({ folder: { tail } }) => [tail, numberIn(await tx.get(tail))] as const)),
-    Promise.all(items.map((item) => isTaken(tx, item))),
-    Promise.all(
-      isUrgent ? [] : ofKeys.map(({ context, folder }) => context.client.get(folder.next, options)),
-    ),
-  ]);
-  if (requests.some((kv) => kv !== null)) return delay(RACE.pauseMs).then(() => false);
-  if (isUrgent) for (const { folder } of ofKeys) tx.delete(folder.next);
-  const lastNumbers = new Map(numbers);
+  const keysOfIds = items.flatMap(({ context: { layout }, id, once }) =>
+    id === undefined ? [] : [layout.item + id, ...(once ? [layout.result + id] : [])],
+  );
+  const keys = [...ofKeys.flatMap(({ folder }) => [folder.tail, folder.next]), ...keysOfIds];
+  const isAssumed = lastTail !== null && tries === 0;
+  if (isAssumed) for (const key of keys) tx.assume(key, key === lastTail.key ? lastTail : null);
+  else await tx.readFirst(keys);
+  const lastNumbers = new Map<string, number>();
+  for (const { folder } of ofKeys) {
+    if (!isAssumed) tx.relyOn(folder.next, []);
+    if (isUrgent) tx.delete(folder.next);
+    else if (await tx.get(folder.next)) return delay(RACE.pauseMs).then(() => false);
+    lastNumbers.set(folder.tail, numberIn(await tx.get(folder.tail)));
+  }
+  const areTaken = await Promise.all(items.map((item) => isTaken(tx, item)));
   const pointers = new Set<string>();
   const grown = new Map<string, NewItem>();
   for (const [at, item] of items.entries()) {
@@ -88,7 +100,7 @@ const writeItems: LateWriter<NewItem> = async (tx, items, { options, tries }) =>
     context.clock.refreshSoon();
   }
   return true;
-};
+}
 
 async function isTaken(tx: Attempt, { context: { clock, layout }, id, once }: NewItem): Promise<boolean> {
   if (id === undefined) return false;
@@ -113,6 +125,7 @@ class Line {
   batch: readonly Waiter[] = [];
   /** A refusal for size does not say which item is the cause, so batches shrink until that item is alone. */
   #itemsMax = Infinity;
+  #lastTail: KeyValue | null = null;
 
   /** Commits batches until no add waits. */
   async drain(context: QueueContext, onEmpty: () => void): Promise<void> {
@@ -144,20 +157,21 @@ class Line {
     );
     // A job that is made without the cluster's time would go to the front of the line.
     if (context.clock.earliestMs === 0) await refreshWithin(context.clock, { timeoutMs });
-    const write: LateWriter<null> = (late, _, call) => {
-      const wanted = this.batch.filter((waiter) => this.waiters.has(waiter));
-      return writeItems(
-        late,
-        wanted.map(({ item }) => item),
-        call,
-      );
+    const { prefix, tail } = (this.batch[0] as Waiter).item.folder;
+    const lastTail = this.#lastTail;
+    let newTail = (this.#lastTail = null) as KeyValue | null;
+    const write: LateWriter<null> = async (late, _, call) => {
+      const items = this.batch.flatMap((waiter) => (this.waiters.has(waiter) ? [waiter.item] : []));
+      const isReady = await writeItems(late, items, call, lastTail);
+      newTail = isReady && items.some(({ number }) => number > 0) ? await late.get(tail) : null;
+      return isReady;
     };
-    const body = (tx: Attempt): Attempt => (
-      tx.atCommit(write, null, this.batch[0]?.item.folder.prefix ?? ""),
-      tx
-    );
+    const body = (tx: Attempt): Attempt => (tx.atCommit(write, null, prefix), tx);
     const { revision } = await transact(context.stm, body, { timeoutMs, requestMsMin: 0, signal: null });
     this.#itemsMax = Infinity;
+    this.#lastTail =
+      newTail &&
+      new KeyValue(tail, newTail.value, { createRevision: 0, modRevision: revision, version: 0, lease: 0 });
     for (const waiter of this.batch) {
       const { folder, id, json, number } = waiter.item;
       const stored = { key: folder.item(number), createRevision: revision, value: json };

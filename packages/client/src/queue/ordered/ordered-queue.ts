@@ -181,7 +181,8 @@ export class OrderedQueue<Input = unknown, Output = Input, Result = unknown> {
   }
 
   #newItem(given: AddArguments): NewItem {
-    const [key, data, options = NO_OPTIONS] = given;
+    const [key, data] = given;
+    const options: ItemOptions = given[2] ?? NO_OPTIONS;
     if ((given as unknown[])[3] !== undefined)
       throw invalid("add() takes (key, data, options), or tx before those");
     ADD_OPTIONS.check("add", options);

@@ -7,7 +7,7 @@ import { isEmpty } from "../extras.js";
 import { PermanentError } from "../failures.js";
 import { NO_DATA, isInline } from "../layout.js";
 import type { Entry, StoredJob } from "../layout.js";
-import { Folder, afterItems, idOf, itemDeletions, itemOf, numberIn } from "../ordered/items.js";
+import { Folder, afterItems, idOf, itemDeletions, itemOf, numberIn, readItem } from "../ordered/items.js";
 import type { Item } from "../ordered/items.js";
 import type { RunContext } from "./config.js";
 import { HeldJob } from "./held-job.js";
@@ -65,7 +65,7 @@ export class HeldKey extends HeldJob {
     // A plain job would pass for a key without items, and be dropped.
     if (parsed(data) !== this.id)
       throw new PermanentError("the job was added to an ordered queue without a key: use orderedQueue().add");
-    let front = await (this.#turn.reading ?? this.#read(this.stored.extras?.item ?? 1));
+    let front = (await this.#turn.reading) ?? (await this.#read(this.stored.extras?.item ?? 1));
     while (front !== null && front.number !== front.head + 1) front = await this.#read(front.head + 1);
     if (front === null) return null;
     this.#front = front;
@@ -102,8 +102,10 @@ export class HeldKey extends HeldJob {
     if (isToKeep) {
       const unpaused = { ...conditions, compares: [...compares, compare(layout.paused).version.equals(0)] };
       const keeping = this.end([...writes, put(folder.head, String(number))], unpaused).catch(unlessQuota);
-      const reading = this.#read(number + 1);
-      reading.catch(() => {});
+      const reading = readItem(context, folder, number + 1, { signal: this.epoch.signal }).then(
+        (item) => ({ ...item, head: number, tail }),
+        () => null,
+      );
       const ending = await keeping;
       if (ending === "committed") this.#keep(reading);
       if (ending !== "conflict") return ending;
