@@ -39,12 +39,7 @@ const MUTANTS = [
     "",
     STUCK,
   ),
-  ofRun(
-    "a key ends although its handler has added to it",
-    " || changes.keys().get(tailName) === true",
-    "",
-    STUCK,
-  ),
+  ofRun("a key ends although its handler has added to it", " || isWritten(folder.tail)", "", STUCK),
   ofAdd(
     "two adds in one transaction take the same number",
     "lastNumbers.set(folder.tail, number);",

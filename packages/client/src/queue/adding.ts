@@ -17,7 +17,9 @@ export interface NewJob extends StoredJob {
   readonly delayMs: number;
 }
 
-export type AddingContext = Pick<QueueContext, "layout" | "limits"> & { readonly clock: NamingClock };
+export type AddingContext = Pick<QueueContext, "layout" | "limits" | "retries"> & {
+  readonly clock: NamingClock;
+};
 
 /** Returns whether the job's data is small enough to be stored in its entry. */
 export function fitsEntry({ limits }: AddingContext, { data, extras }: StoredJob): boolean {

@@ -60,6 +60,8 @@ export interface QueueContext extends QueueReader {
   readonly epochs: Set<Isolation>;
   readonly stm: StmContext;
   readonly limits: () => Limits;
+  /** What the handle of an ordered queue gives to each key. */
+  readonly retries?: { attempts: number; backoffMs: number };
 }
 
 /** A client forgets its queues' shared state beyond this many, because a program may use any number of names. */

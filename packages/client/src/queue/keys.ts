@@ -12,9 +12,10 @@ export const JOB_KEY = new RegExp(
   `^(.*?)${ROOT}(claim|claimed|cron|dead|delay|due|item|job|payload)/(.+)$`,
   "s",
 );
-/** These match a queue's key up to the slash after its name, which they capture: without a namespace, and in any. */
+/** Matches the key of a queue without a namespace, up to the slash after the name, which it captures. */
 export const PLAIN_QUEUE = new RegExp(`^${QUEUE_KEY.source}`);
-export const NAMESPACED_QUEUE = new RegExp(`^.*${QUEUE_KEY.source}`, "s");
+/** Matches the key of a queue in any namespace, up to the end of its root or of the prefix of its items. */
+export const NAMESPACED_QUEUE = new RegExp(`^.*${QUEUE_KEY.source}[^/]+/`, "s");
 const TIME_STREAM = new RegExp(`^(.*)${ROOT}time$`, "s");
 
 /**

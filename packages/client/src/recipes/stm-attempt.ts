@@ -101,6 +101,8 @@ export class Attempt implements Stm {
   readonly namespace: string;
   /** The prefixed names of what the late writes contend for, in the format of `keys`. */
   readonly lateNames = new Map<string, boolean>();
+  /** A key that the commit frees for the late writes: the one that takes the id of the handler's own item. */
+  freedKey: string | null = null;
   /** The revision that the commit has made, or 0. */
   revision = 0;
   readonly #lateThings = new Map<LateWriter<never>, unknown[]>();
@@ -257,6 +259,7 @@ export class Attempt implements Stm {
   /** Works out the late writes in an attempt of their own. Resolves with null if that must be repeated. */
   async runLate(tries: number): Promise<Attempt | null> {
     const late = new Attempt(this.#client, this.namespace, this.#options, this.#onQuota);
+    late.freedKey = this.freedKey;
     for (const [write, things] of this.#lateThings) {
       const isReady = write(late, things as never[], { tries, options: this.#options() });
       if (!(await isReady.catch((error: unknown) => (isCompacted(error) ? false : Promise.reject(error)))))

@@ -1,7 +1,7 @@
 // The retry loop of `client.stm`. A "run" is one execution of a transaction's body. After a conflict, a transaction
 // queues behind this client's other transactions on the same keys, and its place in that queue is its "turn" (see
 // `KeyTurns`). A run "gives way" if it does not commit now because another transaction should commit first.
-import { RaftKvError } from "@raftkv/protocol";
+import { DEADLINE_MS_MAX, RaftKvError } from "@raftkv/protocol";
 import { clearTimeout, performance, setTimeout } from "@raftkv/base/timers";
 import { toFunction } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
@@ -216,10 +216,13 @@ class RetryLoop {
     // Without late writes there is nothing that could be outdated.
     if (attempt.lateNames.size === 0) return send(attempt.changes(null)) as Promise<Ending>;
     const { turns } = this.#context;
-    const endMs = performance.now() + Math.max(this.#leftMs, this.#requestMsMin);
+    // A job's commit may wait for long, as for a full disk, and giving up would run its handler again.
+    const waitMs =
+      this.#customCommit === undefined ? Math.max(this.#leftMs, this.#requestMsMin) : DEADLINE_MS_MAX;
+    const endMs = performance.now() + waitMs;
     const turn = turns.join(attempt.lateNames);
     try {
-      if (turn.blockedIn > 0) await this.#wait(endMs - performance.now(), turn);
+      if (turn.blockedIn > 0) await this.#wait(waitMs, turn);
       for (let tries = 0; turn.blockedIn === 0; tries += 1) {
         const late = await attempt.runLate(tries);
         const ending = late === null ? "outdated" : await send(attempt.changes(late));

@@ -60,7 +60,7 @@ function stubCluster({ commitErrors = [], found = [] }: Script, onCommit: () => 
     const error = commitErrors.shift();
     if (error !== undefined) throw error;
     committedKey = writtenKey;
-    return true;
+    return "committed";
   });
   return { batches: batches.mock, hold: hold.mock, read: read.mock, settle: settle.mock };
 }

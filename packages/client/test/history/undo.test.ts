@@ -64,7 +64,8 @@ async function undo(query: UndoQuery, scene: Scene) {
 
 describe("runUndo", () => {
   it("skips the keys under every prefix of a queue's layout (F15)", async () => {
-    const changes = Object.values(new Layout("q", "shop/"))
+    const { folders, namespace: _, ...others } = new Layout("q", "shop/");
+    const changes = [...Object.values(others), `${folders}key/`]
       .filter((one): one is string => typeof one === "string" && one.endsWith("/"))
       .map((folder) => ({
         key: Buffer.from(`${folder}1`),

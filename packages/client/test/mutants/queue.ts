@@ -49,8 +49,8 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     "return;",
   ]),
   ofKeys("ordered/drops")("C35", "an item is skipped twice", [
-    "[isSameJob, isSameHead]",
-    "[isSameJob, isSameHead].slice(2)",
+    "pointer), ...compares]",
+    "pointer), ...compares].slice(3)",
   ]),
   ofOrder("worker/backlog")("C17", "a lower line is served while a higher one is unread", [
     "if (line.hasUnreadDue(nowMs)) break;",

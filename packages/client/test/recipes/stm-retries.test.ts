@@ -18,7 +18,9 @@ async function setUp({ conflicts = 1, backoffShare = 0 } = {}) {
   const timers = stopClock();
   const turns = new KeyTurns();
   let commits = 0;
-  const commit = mock.method(Attempt.prototype, "commit", async () => (commits += 1) > conflicts);
+  const commit = mock.method(Attempt.prototype, "commit", async () =>
+    (commits += 1) > conflicts ? "committed" : "conflict",
+  );
   mock.method(Math, "random", () => backoffShare);
   const context = { prefix: "", turns, closed: new AbortController().signal, requestTimeoutMs: TIMEOUT_MS };
   /** Starts a transaction that writes the keys a and b, and calls `duringRun` in each run. */

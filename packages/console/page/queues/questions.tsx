@@ -88,8 +88,8 @@ export function DropItems({
   const [removed, setRemoved] = useState(0);
   const act = async (): Promise<void> => {
     const given = { ...queue, id, itemId: isSkip ? fromText(itemId ?? "none") : "" };
-    for (let isLast = false; !isLast;) {
-      const step = await call("dropItems", given);
+    for (let isLast = false, steps = 0; !isLast; steps += 1) {
+      const step = await call("dropItems", { ...given, steps });
       setRemoved((before) => before + step.dropped);
       ({ isLast } = step);
     }

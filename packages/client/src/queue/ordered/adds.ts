@@ -1,12 +1,12 @@
 // Adds items to an ordered queue. An item gets its number at the commit, so that an add never repeats a function (C35).
 import { RaftKvError } from "@raftkv/protocol";
 import { delay, performance, setImmediate } from "@raftkv/base/timers";
-import { willPass } from "../../base/passing.js";
 import { KeyValue } from "../../model/key-value.js";
 import { toMilliseconds } from "../../options/options.js";
 import type { RequestOptions } from "../../options/options.js";
 import type { Attempt, LateWriter } from "../../recipes/stm-attempt.js";
 import { transact } from "../../recipes/stm.js";
+import { unknownOutcome } from "../../requests/outcome.js";
 import { waitWithin } from "../../requests/wait-within.js";
 import { jobOperation } from "../adding.js";
 import type { NewJob } from "../adding.js";
@@ -23,8 +23,8 @@ const OPERATIONS = { ofKey: 12, ofNote: 5 };
  * add asks the others to wait, and each of their tries is then only a pause.
  */
 const RACE = { triesMax: 3, pauseMs: 20 };
-/** An add with less time than this is not tried again. */
-const TRY_MS_MIN = 100;
+/** An add whose time is over waits this much longer for its batch, as a commit of `stm` does. */
+const GRACE_MS = 1_200;
 
 export interface NewItem {
   readonly context: QueueContext;
@@ -103,7 +103,7 @@ async function writeItems(
 }
 
 async function isTaken(tx: Attempt, { context: { clock, layout }, id, once }: NewItem): Promise<boolean> {
-  if (id === undefined) return false;
+  if (id === undefined || tx.freedKey === layout.item + id) return false;
   const read = (key: string) => tx.get(key);
   const [earlier, result] = await Promise.all([findItem(layout, id, read), once && read(layout.result + id)]);
   if (earlier?.kv || result) return true;
@@ -153,7 +153,7 @@ class Line {
   async #commit(context: QueueContext): Promise<void> {
     const timeoutMs = Math.max(
       1,
-      Math.ceil(Math.min(...this.batch.map((one) => one.deadlineMs)) - performance.now()),
+      Math.ceil(Math.max(...this.batch.map((one) => one.deadlineMs)) - performance.now()),
     );
     // A job that is made without the cluster's time would go to the front of the line.
     if (context.clock.earliestMs === 0) await refreshWithin(context.clock, { timeoutMs });
@@ -183,10 +183,7 @@ class Line {
   #failed(error: unknown): void {
     const isForSize = error instanceof RaftKvError && ["TOO_LARGE", "QUOTA_EXCEEDED"].includes(error.code);
     if (isForSize && this.batch.length > 1) return void (this.#itemsMax = this.batch.length >>> 1);
-    // The batch had the time of its most urgent add. Once that is over the others go on, unless they may be stored.
-    const late = this.batch.filter(({ deadlineMs }) => deadlineMs < performance.now() + TRY_MS_MIN);
-    const mayGoOn = late.length > 0 && willPass(error) && error.outcomeKnown;
-    for (const waiter of mayGoOn ? late : this.batch) if (this.waiters.delete(waiter)) waiter.reject(error);
+    for (const waiter of this.batch) if (this.waiters.delete(waiter)) waiter.reject(error);
   }
 }
 
@@ -213,9 +210,10 @@ export async function addInLine(item: NewItem, options: RequestOptions): Promise
   try {
     return await waitWithin(outcome, { ...options, timeoutMs }, message);
   } catch (error) {
-    // A batch ends at about this time, and knows whether its items are stored.
-    if (options.signal?.aborted !== true && line.batch.includes(waiter)) return await outcome;
-    throw error;
+    if (options.signal?.aborted === true || !line.batch.includes(waiter)) throw error;
+    // Only the batch knows whether the item is stored, or else the cause. It has the time of its most patient add.
+    const giveUp = () => Promise.reject(unknownOutcome(`no answer came within ${timeoutMs} ms`));
+    return await Promise.race([outcome, delay(GRACE_MS, { ref: false }).then(giveUp)]);
   } finally {
     line.waiters.delete(waiter);
   }

@@ -1,4 +1,4 @@
-// Goes through the keys of an ordered queue, for its counts and lists. The cost grows with the keys, not their items.
+// Goes through the keys of an ordered queue, for its counts and lists. It reads small folders whole, and jumps over the rest of a large one.
 import type { KeyValue } from "../../model/key-value.js";
 import type { GetOptions } from "../../options/options.js";
 import { pages, prefixed } from "../context.js";

@@ -1,6 +1,8 @@
 // Drops items of an ordered queue without running them: the dead one of a key, or all (C35). Only a dead key loses items
 // in steps, because no worker then moves its head. A removal that is interrupted thus leaves the rest in order.
 import { RaftKvError } from "@raftkv/protocol";
+import type { Compare } from "@raftkv/protocol";
+import type { KeyValue } from "../../model/key-value.js";
 import { compare, del, get, put } from "../../model/operations.js";
 import type { Operation } from "../../model/operations.js";
 import { toOperation, txn, withAll } from "../../model/txn.js";
@@ -16,7 +18,7 @@ import {
   Folder,
   afterItems,
   idOf,
-  itemDeletions,
+  itemKeys,
   itemOf,
   keyJob,
   noteIn,
@@ -26,25 +28,25 @@ import {
 } from "./items.js";
 
 /** A step takes this many operations for the key, and up to `ofItem` for each item. */
-const OPERATIONS = { ofKey: 20, ofItem: 3 };
+const OPERATIONS = { ofKey: 20, ofItem: 4 };
 
 export interface DropStep {
   readonly step: Operation;
   /** The number of items that the step drops. */
   readonly count: number;
-  /** What the last step of a skip drops. */
-  readonly skipped?: { readonly id: string | null; readonly data: unknown };
+  /** What a skip is about to drop. */
+  readonly skipped: { readonly id: string | null; readonly data: unknown };
   readonly isLast: boolean;
 }
 
 /**
  * Returns the next transaction that drops the key's dead item (`isSkip`) or all its items, or null if there is nothing
- * to drop. It has no effect if the key has changed since it was read.
+ * to drop. It has no effect if the key has changed since it was read. The `isFirst` step takes a small key whole.
  */
 export async function dropStep(
   source: QueueReader & AddingContext,
   key: string,
-  isSkip: boolean,
+  { isFirst, isSkip }: { readonly isSkip: boolean; readonly isFirst: boolean },
   options: RequestOptions,
 ): Promise<DropStep | null> {
   const { client, layout } = source;
@@ -56,39 +58,45 @@ export async function dropStep(
     readCounters(source, folder, options),
   ]);
   if ((pointer === null && tail === null) || (isSkip && name !== "")) return null;
-  const job = entry === null ? keyJob(key) : decodeJob(entry.value);
-  const isSameJob = compare(layout.job + key).modRevision.equals(pointer?.modRevision ?? 0);
-  if (pointer === null || name !== "") {
-    const dead = encodeJob({ ...job, id: key, failed: 0, error: STOPPED });
-    const burial = [
-      del(layout.due + name),
-      del(layout.delay + name),
-      put(layout.job + key, ""),
-      put(layout.dead + key, dead),
-    ];
-    const isSameFolder = compare(folder.tail).createRevision.equals(tail?.createRevision ?? 0);
-    return { step: toOperation(withAll(txn(), [isSameJob, isSameFolder], burial)), count: 0, isLast: false };
-  }
+  const job = entry === null ? keyJob(key, source.retries) : decodeJob(entry.value);
+  const isSame = (place: string, kv: KeyValue | null) =>
+    compare(place).modRevision.equals(kv?.modRevision ?? 0);
+  const stepOf = (compares: Compare[], writes: Operation[]) =>
+    toOperation(withAll(txn(), [isSame(layout.job + key, pointer), ...compares], writes));
   // What has died may be a plain job that has taken the key's id. A skip then drops that, and no item.
   const data = await dataOf(source, key, job, options);
-  const itemsMax = Math.max(
-    1,
-    Math.floor((source.limits().operationsInTxn - OPERATIONS.ofKey) / OPERATIONS.ofItem),
-  );
-  const count = Math.min(items, isSkip ? Number(data === key) : itemsMax);
-  const reads = Array.from({ length: count }, (_, at) => readNote(source, folder, first + at, options));
-  const deletions = (await Promise.all(reads)).flatMap((item) => itemDeletions(layout, folder, item));
-  const [number, isLast] = [first + count - 1, isSkip || count === items];
-  const sequel = isLast
-    ? [del(layout.dead + key), ...afterItems(source, folder, job, { number, hasMore: count < items, tail })]
-    : [put(folder.head, String(number))];
-  const isSameHead = compare(folder.head).modRevision.equals(head?.modRevision ?? 0);
-  const step = toOperation(withAll(txn(), [isSameJob, isSameHead], [...deletions, ...sequel]));
-  if (!isSkip) return { step, count, isLast };
-  const item = count === 0 ? null : await readItem(source, folder, first, options);
+  const itemsMax = Math.floor((source.limits().operationsInTxn - OPERATIONS.ofKey) / OPERATIONS.ofItem);
+  const count = Math.min(items, isSkip ? Number(data === key) : Math.max(1, itemsMax));
+  const item = isSkip && count > 0 ? await readItem(source, folder, first, options) : null;
   const skipped =
     item === null ? { id: key, data } : { id: idOf(source, item), data: parsed(item.kv?.value) };
-  return { step, count, isLast, skipped };
+  const isWhole = isFirst && !isSkip && count === items;
+  const stop = put(layout.dead + key, encodeJob({ ...job, id: key, failed: 0, error: STOPPED }));
+  if (!isWhole && (pointer === null || name !== "")) {
+    const isSameFolder = compare(folder.tail).createRevision.equals(tail?.createRevision ?? 0);
+    const burial = [del(layout.due + name), del(layout.delay + name), put(layout.job + key, ""), stop];
+    return { step: stepOf([isSameFolder], burial), count: 0, isLast: false, skipped };
+  }
+  const notes = await Promise.all(
+    Array.from({ length: count }, (_, at) => readNote(source, folder, first + at, options)),
+  );
+  // An earlier result under an item's id would show the item as done (C21).
+  const keys = notes.flatMap((one) =>
+    itemKeys(layout, folder, one).concat(one.note ? layout.result + one.note.id : []),
+  );
+  const [number, isLast] = [first + count - 1, isSkip || count === items];
+  const compares = [isSame(folder.head, head)];
+  const writes: Operation[] = keys.map((one) => del(one));
+  if (isWhole) {
+    compares.push(isSame(folder.tail, tail));
+    writes.push(del(folder.head), del(folder.tail), ...jobDeletions(layout, key, name));
+  } else if (isLast)
+    writes.push(
+      del(layout.dead + key),
+      ...afterItems(source, folder, job, { number, hasMore: count < items, tail }),
+    );
+  else writes.push(put(folder.head, String(number)), stop);
+  return { step: stepOf(compares, writes), count, isLast, skipped };
 }
 
 /** Reads an item's note without the item, which may be large. The key under `item` has the same revision as the item. */
@@ -110,14 +118,14 @@ export async function skipItem(
   options: RequestOptions,
 ) {
   for (;;) {
-    const plan = await dropStep(context, key, true, options);
+    const plan = await dropStep(context, key, { isSkip: true, isFirst: false }, options);
     if (plan === null) return null;
-    const { skipped, step } = plan;
-    if (skipped && id !== undefined && id !== skipped.id) return null;
+    const { isLast, skipped, step } = plan;
+    if (id !== undefined && id !== skipped.id) return null;
     await refreshWithin(context.clock, options);
     // After a conflict, another caller has skipped or retried the item, and the next one must stay.
     if ((await commitEach(context, [step], options)) === 0) return null;
-    if (skipped) return skipped;
+    if (isLast) return skipped;
   }
 }
 
@@ -133,8 +141,8 @@ export async function removeKey(
     onProgress?.(atOnce);
     return true;
   }
-  for (let removed = 0; ;) {
-    const plan = await dropStep(context, key, false, options);
+  for (let removed = 0, isFirst = true; ; isFirst = false) {
+    const plan = await dropStep(context, key, { isSkip: false, isFirst }, options);
     if (plan === null) return removed > 0;
     if ((await commitEach(context, [plan.step], options)) === 0) continue;
     removed += plan.count;

@@ -123,9 +123,10 @@ export async function findItem(
   return { folder, note, kv: isThere && kv };
 }
 
-export function itemDeletions(layout: Layout, folder: Folder, { note, number }: Item): Operation[] {
-  const noteKeys = note === null ? [] : [folder.note(number), layout.item + note.id];
-  return [folder.item(number), ...noteKeys].map((key) => del(key));
+export function itemKeys(layout: Layout, folder: Folder, { note, number }: Item): string[] {
+  return note === null
+    ? [folder.item(number)]
+    : [folder.item(number), folder.note(number), layout.item + note.id];
 }
 
 /** Returns a new job for a key. `item` is the number of the key's first item. */
@@ -145,7 +146,7 @@ export function restartOf(context: AddingContext, key: string): Operation {
     compare(new Folder(layout, key).tail).version.greaterThan(0),
     compare(layout.job + key).version.equals(0),
   ];
-  return toOperation(withAll(txn(), isStopped, jobWrites(context, keyJob(key)).writes));
+  return toOperation(withAll(txn(), isStopped, jobWrites(context, keyJob(key, context.retries)).writes));
 }
 
 /**

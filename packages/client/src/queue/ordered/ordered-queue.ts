@@ -9,6 +9,7 @@ import type { RequestOptions } from "../../options/options.js";
 import type { StreamContext } from "../../reading/stream-context.js";
 import { requestOptionsOf } from "../../recipes/recipe-client.js";
 import type { Attempt, Stm } from "../../recipes/stm-attempt.js";
+import { retryJob } from "../changes.js";
 import { Claims } from "../claims.js";
 import { queueContext } from "../context.js";
 import type { QueueClient, QueueContext } from "../context.js";
@@ -83,7 +84,6 @@ export class OrderedQueue<Input = unknown, Output = Input, Result = unknown> {
   readonly jobs: Queue<string>;
   readonly #context: QueueContext;
   readonly #schema: Schema<Input, Output> | null;
-  readonly #retries: ReturnType<typeof toRetries>;
 
   /** Use `client.orderedQueue`. */
   constructor(
@@ -94,9 +94,8 @@ export class OrderedQueue<Input = unknown, Output = Input, Result = unknown> {
   ) {
     OPTIONS.check("orderedQueue", options);
     this.jobs = new Queue(client, shared, name, NO_OPTIONS);
-    this.#context = queueContext(client, shared, name);
+    this.#context = { ...queueContext(client, shared, name), retries: toRetries(options) };
     this.#schema = toSchema(options.schema);
-    this.#retries = toRetries(options);
   }
 
   /**
@@ -158,7 +157,7 @@ export class OrderedQueue<Input = unknown, Output = Input, Result = unknown> {
 
   /** Makes a dead or stopped key go on with its first item. Returns false for any other key. Fails like `put`. */
   async retry(key: string, options: RequestOptions = NO_OPTIONS): Promise<boolean> {
-    return this.jobs.retry(toName("key", key), options);
+    return retryJob(this.#context, toName("key", key), checkedRequestOptions("retry", options));
   }
 
   /** Drops a dead item, and makes its key go on. Returns the item, or null if none is dead. Fails like `put`. */
@@ -192,7 +191,7 @@ export class OrderedQueue<Input = unknown, Output = Input, Result = unknown> {
     // Only an item with a note can be found again, and a note needs its id before the commit.
     const madeId = keepMs === undefined ? undefined : randomBytes(16).toString("hex");
     const id = options.id === undefined ? madeId : toName("item's id", options.id);
-    const job = keyJob(key, this.#retries, { item: 1, trace: currentTrace(context.name) });
+    const job = keyJob(key, context.retries, { item: 1, trace: currentTrace(context.name) });
     return { context, folder, job, json, id, keepMs, once: toOnce(options), number: 0 };
   }
 }

@@ -67,6 +67,11 @@ export class HeldJob {
     return { id: this.id };
   }
 
+  /** The key that takes the id of an ordered queue's item. Its handler may give that id to a successor. */
+  get keyOfItemId(): string | null {
+    return null;
+  }
+
   /** Whether the job has nothing for a handler to do. Only a key of an ordered queue can be empty, or kept. */
   get isEmpty(): boolean {
     return false;

@@ -7,7 +7,7 @@ import { isEmpty } from "../extras.js";
 import { PermanentError } from "../failures.js";
 import { NO_DATA, isInline } from "../layout.js";
 import type { Entry, StoredJob } from "../layout.js";
-import { Folder, afterItems, idOf, itemDeletions, itemOf, numberIn, readItem } from "../ordered/items.js";
+import { Folder, afterItems, idOf, itemKeys, itemOf, numberIn, readItem } from "../ordered/items.js";
 import type { Item } from "../ordered/items.js";
 import type { RunContext } from "./config.js";
 import { HeldJob } from "./held-job.js";
@@ -51,6 +51,10 @@ export class HeldKey extends HeldJob {
     return { id: idOf(this.epoch.context, this.#front) ?? this.id, key: this.id };
   }
 
+  override get keyOfItemId(): string | null {
+    return this.#front.note && this.epoch.context.layout.item + this.#front.note.id;
+  }
+
   override get isEmpty(): boolean {
     return this.#front.kv === null;
   }
@@ -83,21 +87,20 @@ export class HeldKey extends HeldJob {
   override async finish({ changes, isToKeep, result }: Work): Promise<Ending> {
     const { context } = this.epoch;
     const [{ layout }, folder, { kv, number, tail }] = [context, this.#folder, this.#front];
+    const isWritten = (key: string): boolean => changes.keys().get(nameOf(key)) === true;
+    const ownKeys = itemKeys(layout, folder, this.#front).filter(
+      (key) => key !== this.keyOfItemId || !isWritten(key),
+    );
     const handlerWrites = changes.operations.filter((operation) => !this.hasOwnId(operation));
-    const writes = [
-      ...handlerWrites,
-      ...itemDeletions(layout, folder, this.#front),
-      ...this.#resultOf(result),
-    ];
+    const writes = [...handlerWrites, ...ownKeys.map((key) => del(key)), ...this.#resultOf(result)];
     // An item's commit does not depend on the tail, because each add would then make the handler run again.
     const compares = [
       ...changes.compares,
       compare(folder.item(number)).modRevision.equals(kv?.modRevision ?? 0),
     ];
-    const tailName = Buffer.from(folder.tail).toString("latin1");
-    const hasMore = number < numberIn(tail) || changes.keys().get(tailName) === true;
+    const hasMore = number < numberIn(tail) || isWritten(folder.tail);
     // Naming the tail keeps another handler's add to the key out of the step's transaction.
-    const conditions = { ...changes, compares, keys: () => changes.keys().set(tailName, true) };
+    const conditions = { ...changes, compares, keys: () => changes.keys().set(nameOf(folder.tail), true) };
 
     if (isToKeep) {
       const unpaused = { ...conditions, compares: [...compares, compare(layout.paused).version.equals(0)] };
@@ -151,6 +154,9 @@ export class HeldKey extends HeldJob {
     return this.outlastOutage(() => context.client.get(key, { signal }));
   }
 }
+
+/** Returns the name by which a transaction knows a key. */
+const nameOf = (key: string): string => Buffer.from(key).toString("latin1");
 
 /** A full prefix has leeway only for a step that ends its job (F19), so the caller then tries that. */
 function unlessQuota(error: unknown): "conflict" {

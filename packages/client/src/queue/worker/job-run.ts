@@ -216,6 +216,7 @@ export class JobRun implements Controls {
       this.#stop?.signal.throwIfAborted();
       this.#postponedMs = null;
       this.#tx = tx;
+      tx.freedKey = this.#job.keyOfItemId;
       if (this.#job.isEmpty) return undefined;
       // The data is parsed for each run, because a handler may change it.
       const job = new HandlerJob(this.#job, decodeJson(data, schema, "the job's data"), this);

@@ -65,6 +65,34 @@ describe("the adds to an ordered queue (C35)", () => {
   );
 
   it(
+    "keep their own time limits in one commit, and a handler's has none",
+    onOneNode(async ({ client, cluster, jobs }) => {
+      const queue = await filled(client, { a: 1 });
+      const add = (timeoutMs: number) => codeOf(async () => (await queue.add("a", 1, { timeoutMs })).added);
+      const release = cluster.holdLog("n1");
+      const adds = Promise.all([add(200), add(30_000)]);
+      await pause(2_000);
+      release();
+      expect(await adds).to.deep.equal(["OUTCOME_UNKNOWN", true]);
+
+      const checkouts = client.queue("checkouts");
+      for (const item of upTo(2)) await checkouts.add(item);
+      let runs = 0;
+      let releaseAgain = (): void => {};
+      const handler = async (_: unknown, tx: Stm) => {
+        if ((runs += 1) === 2) releaseAgain = cluster.holdLog("n1");
+        await pause(100);
+        await queue.add(tx, "a", 1);
+      };
+      checkouts.work(handler, { ...QUIET, concurrency: 2, ttlSeconds: 600 });
+      await pause(70_000);
+      releaseAgain();
+      await reaches(checkouts);
+      expect([runs, (await jobs.counts()).waiting]).to.deep.equal([2, 5]);
+    }),
+  );
+
+  it(
     "name the outage when the cluster is down",
     onOneNode(async ({ client, cluster }) => {
       const queue = await filled(client, { a: 1 });

@@ -77,6 +77,7 @@ describe("the backlogs of an ordered queue (C35)", () => {
         "d1",
       ]);
       expect(await queue.get("a")).to.include({ state: "stopped", items: 2 });
+      expect(await queue.skip("a", { id: "another" })).to.equal(null);
       const answers = [
         await queue.retry("a"),
         (await queue.skip("b"))?.data,
@@ -84,6 +85,7 @@ describe("the backlogs of an ordered queue (C35)", () => {
         await jobs.retryAll(),
       ];
       expect(answers).to.deep.equal([true, 1, true, 1]);
+      expect(await jobs.get("a"), "the handle's attempts").to.include({ attempts: 2 });
       const seen: string[] = [];
       queue.work(({ data, key }) => void seen.push(key + data));
       await reaches(jobs);

@@ -76,6 +76,27 @@ describe("the ids and results of items (C34, C35)", () => {
   );
 
   it(
+    "pass to a successor, and give a dropped item no earlier result",
+    onOneNode(async ({ client, jobs }) => {
+      const queue = await filled(client, {});
+      await queue.add("a", 1, { id: "x", ...KEPT });
+      queue.work(async ({ data }, tx) => {
+        if (data === 0) throw new PermanentError("no");
+        if (data < 3) await queue.add(tx, "a", data + 1, { id: "x", ...KEPT });
+        return data;
+      }, QUIET);
+      expect(await queue.wait("x")).to.include({ result: 3 });
+      await queue.add("a", 0, { id: "x", ...KEPT });
+      await reaches(jobs, { dead: 1 });
+      await queue.skip("a");
+      expect([await codeOf(() => queue.wait("x")), await leftOver(client)]).to.deep.equal([
+        "KEY_NOT_FOUND",
+        0,
+      ]);
+    }),
+  );
+
+  it(
     "give no later item the note that a worker of 0.13.0 has left behind",
     onOneNode(async ({ client, jobs }) => {
       const queue = await filled(client, {});

@@ -102,11 +102,12 @@ const changeJobs = defineCall({
 /** Drops one batch of a key's items, or with `itemId` only that item, if it is dead. The page calls until `isLast`. */
 const dropItems = defineCall({
   kind: "write",
-  takes: { ...QUEUE_NAME, id: "key", itemId: "place" },
+  takes: { ...QUEUE_NAME, id: "key", itemId: "place", steps: "count" },
   async run(user, given) {
     const [key, itemId] = [given.id.toString(), given.itemId.toString()];
-    const plan = await readQueue(user, given, (queue) => dropStep(sourceOf(queue), key, itemId !== "", {}));
-    if (plan === null || (plan.skipped && plan.skipped.id !== itemId)) throw changedMeanwhile(key);
+    const mode = { isSkip: itemId !== "", isFirst: given.steps === 0 };
+    const plan = await readQueue(user, given, (queue) => dropStep(sourceOf(queue), key, mode, {}));
+    if (plan === null || (mode.isSkip && plan.skipped.id !== itemId)) throw changedMeanwhile(key);
     const isMade = (await commitEach(user, [plan.step])) > 0;
     return { dropped: isMade ? plan.count : 0, isLast: isMade && plan.isLast };
   },
