@@ -1,9 +1,8 @@
 // The exports that only raftkv's other packages use. They are not part of the public API.
 export { expiringKeysAt } from "./kv/expiring-keys.js";
 export { parsePosition, resumeOf } from "./consumer/position.js";
-export { TYPES_KEY } from "./mirror/contents.js";
 export { WITH_TYPES } from "./mirror/mirror.js";
-export { KeyValue } from "./model/key-value.js";
+export { KeyValue, TYPES_KEY } from "./model/key-value.js";
 export { compare, del, put } from "./model/operations.js";
 export type { Operation } from "./model/operations.js";
 export { inexactNumbersIn } from "./model/inexact-numbers.js";

@@ -35,9 +35,13 @@ describe("a JSON value that is read through a schema, changed and written back",
 
   it("keeps the fields that the schema does not name, at any depth", async () => {
     await check(counted, { n: 1, more: [1] }, () => ({ n: 5 }), { n: 5, more: [1] });
-    const nested = z.record(z.string(), counted);
-    const stored = { a: { n: 1, more: 1 }, b: { n: 1, more: 2 }, c: { n: 1, more: 3 } };
-    await check(nested, stored, ({ a, b }) => ({ a: count(a!), b }), { a: { n: 2, more: 1 }, b: stored.b });
+    const nested = z.record(z.string(), counted.extend({ id: z.number() }));
+    const [a, b, c] = [1, 2, 3].map((id) => ({ id, n: 1, more: id }));
+    await check(nested, { a, b, c }, (all) => ({ a: count(all["a"]!), b: all["b"] }), {
+      a: { ...a, n: 2 },
+      b,
+    });
+    await check(nested, { a }, () => ({ a: { id: 7, n: 7 } }), REFUSED);
   });
 
   it("keeps a field that the schema tidies or replaces as it is stored, and writes a default", async () => {
@@ -82,6 +86,39 @@ describe("a JSON value that is read through a schema, changed and written back",
     await check(schema, [a, b], (items) => items.slice(1), [b]);
     await check(schema, [{ n: 5 }, b], ([, item]) => [count(item!)], REFUSED);
     await check(schema, [{ n: 5 }, b], ([first, item]) => [count(first!), item], [{ n: 6 }, b]);
+  });
+
+  it("is refused where a removal or a move would lose or mix up what the schema strips or converts", async () => {
+    const [a, b] = [
+      { n: 1, more: "a" },
+      { n: 2, more: "b" },
+    ];
+    await check(z.array(counted), [a, { ...a, more: "twin" }], (items) => items.slice(1), REFUSED);
+    const sorted = z.array(counted).transform((items) => items.toSorted((one, other) => one.n - other.n));
+    await check(sorted, [b, a], (items) => items.slice(1), REFUSED);
+    const filtered = z.array(z.string()).transform((items) => items.filter((item) => item !== "new"));
+    await check(filtered, ["a", "new"], (items) => [...items, "c"], REFUSED);
+    const byName = z.record(z.string(), counted);
+    await check(byName, { a, b }, (all) => ({ a: all["b"], b: all["a"] }), REFUSED);
+    await check(byName, { a }, (all) => ({ c: all["a"] }), REFUSED);
+    const move = ({ cart }: { cart: unknown }) => ({ cart: [], saved: cart });
+    const shop = (item: z.ZodType) => z.object({ cart: z.array(item), saved: z.array(item) });
+    await check(shop(z.object({ price: euros })), { cart: [{ price: 1999 }], saved: [] }, move, REFUSED);
+    const lines = z.array(counted.extend({ price: euros }));
+    await check(
+      lines,
+      [
+        { n: 1, price: 1999 },
+        { n: 2, price: 500 },
+      ],
+      (all) => all.map(count).toReversed(),
+      REFUSED,
+    );
+    const withDefault = shop(counted.extend({ gift: z.boolean().default(false) }));
+    await check(withDefault, { cart: [{ n: 1 }], saved: [] }, move, {
+      cart: [],
+      saved: [{ n: 1, gift: false }],
+    });
   });
 
   it("is replaced whole by a plain put, and by a put after a delete", async () => {

@@ -30,6 +30,8 @@ export interface State {
   /** The values by their names below the prefix, in order. */
   readonly values: ReadonlyMap<string, string>;
   readonly types: Types;
+  /** The name of a setting that has just got a value which is not UTF-8. `values` has its last valid one. */
+  readonly spoilt: string | null;
   /** Aborts once there is a newer state, or the following has ended. */
   readonly outdated: AbortSignal;
 }
@@ -93,10 +95,11 @@ async function keepMirroring(
   let latest = new AbortController();
   signal.addEventListener("abort", () => latest.abort());
   const mirrorOnce = async (client: Client): Promise<void> => {
-    const report = (): void => {
+    let settings: (readonly [string, string])[] = [];
+    const report = (spoilt: string | null = null): void => {
       const shown = [...mirror].filter(([key, value]) => isShown(key, value));
       const named = shown.map(([key, value]) => [key.slice(prefix.length), value] as const);
-      const settings = named.filter(([name]) => !name.endsWith(TYPES_KEY));
+      settings = named.filter(([name]) => !name.endsWith(TYPES_KEY));
       latest.abort();
       latest = new AbortController();
       onState({
@@ -104,6 +107,7 @@ async function keepMirroring(
         revision: mirror.revision,
         values: new Map(settings.toSorted(([one], [other]) => (one < other ? -1 : 1))),
         types: typesIn(named),
+        spoilt,
         outdated: latest.signal,
       });
     };
@@ -113,7 +117,10 @@ async function keepMirroring(
         ...WITH_TYPES,
         consistency,
         signal: patiently(signal),
-        onInvalid: (_key, { message }) => warn(`${message}, so that write is ignored`),
+        onInvalid(key, { message }) {
+          warn(`${message}, so that write is ignored`);
+          if (settings.some(([name]) => prefix + name === key)) report(key.slice(prefix.length));
+        },
         onChange(changes) {
           if (changes.some(({ key, previous, value }) => isShown(key, value) || isShown(key, previous)))
             report();

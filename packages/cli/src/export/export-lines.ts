@@ -39,6 +39,9 @@ export class ExportLines {
       yield text;
       text = "";
     }
+    // The name of a single stream has no key, so the header may still wait.
+    yield text;
+    text = "";
     yield* this.#recordPages(streams);
     // A stream without records has not got its line yet.
     for (const stream of this.#streams.values()) text += this.#streamLineOnce(stream, stream.info.first);

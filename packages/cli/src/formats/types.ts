@@ -7,10 +7,10 @@ import type { OnMember, Tree } from "./tree.js";
 import { isTyped } from "./write.js";
 
 /**
- * "text" is in quotes, and "bare" is not. "name" only says that the slashes belong to the name. A list has the positions
+ * "text" is in quotes, and "bare" is not. "empty" is bare only while it has no value, since a password may follow. "name" only says that the slashes belong to the name. A list has the positions
  * of its scalars that are bare in YAML, though they are stored in quotes.
  */
-export type Type = "text" | "bare" | "name" | readonly number[];
+export type Type = "text" | "bare" | "empty" | "name" | readonly number[];
 
 /** The members of objects by their paths. A null type is the one that the value suggests. */
 export type Types = Map<string, { readonly name: string; readonly type: Type | null }>;
@@ -26,6 +26,7 @@ function typeOf(tree: Tree): Type | null {
   if (!("text" in tree)) return bare.length === 0 && looksTyped ? null : bare;
   const isText = tree.kind === "string" && tree.json === undefined;
   if (isText) return looksTyped ? "text" : null;
+  if (value === "") return "empty";
   return looksTyped ? null : "bare";
 }
 

@@ -112,7 +112,7 @@ export function isTyped(value: string, parse: (text: string) => Tree): boolean {
 function jsonValue(value: string, type?: Type | null): string {
   if (type === "text") return inQuotes(value);
   if (isTyped(value, parseJson) || isList(value, type)) return value;
-  if (type !== "bare") return inQuotes(value);
+  if (!wasBare(value, type)) return inQuotes(value);
   const { json, kind } = untypedScalar(value);
   // YAML's versions disagree on the base of a number such as 0755, so that stays text.
   const isNumber = json === null && Number.isFinite(Number(value)) && !/^[+-]?0\d/.test(value);
@@ -129,8 +129,11 @@ function yamlValue(value: string, type?: Type | null): string {
     );
   }
   const looksTyped = type !== "text" && isTyped(value, (text) => parseYaml(text, () => undefined));
-  return looksTyped || (type === "bare" && isBare(value)) ? value : yamlWord(value);
+  return looksTyped || (wasBare(value, type) && isBare(value)) ? value : yamlWord(value);
 }
+
+const wasBare = (value: string, type?: Type | null): boolean =>
+  type === "bare" || (type === "empty" && value === "");
 
 const isList = (value: string, type?: Type | null): type is readonly number[] =>
   Array.isArray(type) &&

@@ -75,6 +75,11 @@ describe("raftkv export", () => {
     expect(await warning("export users/ --prefix")).to.match(/the export is empty\n?$/);
   });
 
+  it("begins with its header also for the name of one stream", async () => {
+    await must("stream append alone", { input: Buffer.from("one\n") });
+    expect((await must("export alone")).split("\n")[0]).to.contain("raftkv-export");
+  });
+
   it("--revision fails for a stream that has been deleted since, unless --partial is given", async () => {
     await must("stream append gone/log", { input: Buffer.from("one\n") });
     const { revision } = await json("kv put gone/key v");

@@ -235,6 +235,14 @@ describe("raftkv config apply and show", () => {
     });
   });
 
+  it("keeps a password as text that is put in the place of an empty value, and lists no types as JSON values", async () => {
+    await must("config apply - --format yaml --into vault", "password:\n");
+    await client.put("vault/password", "007123");
+    expect(await must("config show vault --format yaml")).to.equal('password: "007123"\n');
+    await must("config apply - --format json --into typed", '{"a": "1"}');
+    expect((await client.json({ prefix: "typed/" }).page()).entries).to.deep.equal([["a", 1]]);
+  });
+
   it("prunes and shows no lease, time to live, stream or queue, however busy", async () => {
     const app = client.namespace("app/");
     const lease = await client.lease({ ttlSeconds: 600 });
@@ -254,6 +262,9 @@ describe("raftkv config apply and show", () => {
         expect(await must("config apply - --format env --into app --prune", `A=${value}`)).to.contain(
           " 0 deleted",
         );
+      // A setting may lie beside the queue's own keys.
+      await must("config apply - --format json --into app", '{"queues": {"mail": {"concurrency": 4}}}');
+      await app.delete("queues/mail/concurrency");
     } finally {
       work.isOver = true;
       await Promise.all(busy);

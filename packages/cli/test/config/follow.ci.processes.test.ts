@@ -96,7 +96,7 @@ describe("raftkv config watch and run", () => {
   });
 
   it("watch repeats a failed command until a newer release takes its place, and follows the types", async () => {
-    const { apply, start } = await world(1);
+    const { apply, client, start } = await world(1);
     await apply('{"A": 1}');
     const script = "grep '\"1\"' shop.json";
     const watch = start("watch shop --to shop.json", ["sh", "-c", script]);
@@ -104,6 +104,12 @@ describe("raftkv config watch and run", () => {
     await apply('{"A": "1"}');
     await watch.printed(/"A": "1"/);
     expect(JSON.parse(read("shop.json"))).to.deep.equal({ A: "1" });
+    await client.put("shop/session", Buffer.of(0xff));
+    await watch.printed(/session.* not UTF-8/);
+    await client.put("shop/A", Buffer.of(0xff));
+    expect([await watch.ended(), watch.output()]).to.satisfy(
+      ([code, text]: [number, string]) => code === 5 && /"shop\/A".*INVALID_VALUE/.test(text),
+    );
   });
 
   it("run starts no program without settings unless they are optional, and keeps a running one", async () => {

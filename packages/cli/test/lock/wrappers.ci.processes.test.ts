@@ -98,7 +98,7 @@ describe("the commands that run a program", () => {
     }
 
     for (const outer of [
-      ["config", "run", "shop/"],
+      ["config", "run", "shop/", "--optional"],
       ["lock", "outer"],
     ])
       it(`has time for its last SIGTERM under ${outer[0]} with the same grace${outer[0] === "lock" ? " @long" : ""}`, async () => {
@@ -117,7 +117,7 @@ describe("the commands that run a program", () => {
       const [port = 0] = await freePorts(1);
       const endpoints = `--endpoints=127.0.0.1:${port}`;
       const outer = [
-        ...wrapper("config", "run", "shop/", `${endpoints},${nodes.endpoint("n1")}`),
+        ...wrapper("config", "run", "shop/", "--optional", `${endpoints},${nodes.endpoint("n1")}`),
         ...wrapper("lock", key),
       ];
       const inner = [process.execPath, ...RAFTKV, "register", key, "here", "--timeout=1h", endpoints];
@@ -139,7 +139,7 @@ describe("the commands that run a program", () => {
         process.execPath,
         "server.cjs",
       ];
-      const outer = wrapper("config", "run", "shop/");
+      const outer = wrapper("config", "run", "shop/", "--optional");
       const run = start(
         [...outer, "sh", "-c", `echo began; ${UNTIL_GO}; exec "$@"`, "sh", ...inner],
         endpoint,
@@ -158,7 +158,11 @@ describe("the commands that run a program", () => {
     });
 
     it("makes a config run inside it warn @long", async () => {
-      const run = start([...wrapper("register", key, "here"), ...wrapper("config", "run", "shop/"), "true"]);
+      const run = start([
+        ...wrapper("register", key, "here"),
+        ...wrapper("config", "run", "shop/", "--optional"),
+        "true",
+      ]);
       await run.printed(/warning: inside `register`/);
     });
 

@@ -1,6 +1,7 @@
 import { TextDecoder } from "node:util";
 import { RaftKvError, byteString } from "@raftkv/protocol";
 import { isChunkKey } from "../model/records.js";
+import { TYPES_KEY } from "../model/key-value.js";
 import { decodeJson } from "../model/schema.js";
 import type { Schema } from "../model/schema.js";
 
@@ -21,9 +22,6 @@ export interface Applied<Value> {
   readonly changes: MirrorChange<Value>[];
   readonly invalid: { readonly key: string; readonly error: RaftKvError }[];
 }
-
-/** `raftkv config apply` keeps the types of a folder's settings in a key that ends like this. */
-export const TYPES_KEY = ".raftkv-types";
 
 const UTF8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 

@@ -61,7 +61,7 @@ const SHOWS_TYPES = Symbol("shows types");
 export const WITH_TYPES = { [SHOWS_TYPES]: true };
 
 /**
- * A copy of a range in memory, which always equals that range at `revision`. The mirror reads the range once and then
+ * A copy of a range in memory, which equals that range at `revision`, apart from invalid values. The mirror reads the range once and then
  * applies the events of a watch. If compaction overtakes the watch, it reads the range again.
  *
  * It ends by `close` or by an error, and both abort `#end`. An error also sets `#hasFailed`, which makes reads throw.

@@ -98,3 +98,6 @@ export function keyFromReply(key: Uint8Array, asText: boolean): Bytes {
 export function toText(bytes: Uint8Array): string {
   return asBuffer(bytes).toString("utf8");
 }
+
+/** `raftkv config apply` keeps the types of a folder's settings in a key that ends like this. */
+export const TYPES_KEY = ".raftkv-types";

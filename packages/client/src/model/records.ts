@@ -1,3 +1,4 @@
+import { createHash } from "node:crypto";
 import { CHUNK_KEY_BYTES, decodeChunk, encodeRecords, parseChunkKey } from "@raftkv/protocol";
 import type { StreamRecordBytes } from "@raftkv/protocol";
 import { toText } from "./key-value.js";
@@ -34,19 +35,21 @@ export class StreamRecord {
   readonly headers: RecordHeaders;
   /** The body. It shares its buffer with the other records of the same append. */
   readonly body: Uint8Array;
-  readonly #revision: number;
+  readonly #chunk: Chunk | undefined;
 
-  constructor(seq: number, timestampMs: number, headers: RecordHeaders, body: Uint8Array, revision = 0) {
+  constructor(seq: number, timestampMs: number, headers: RecordHeaders, body: Uint8Array, chunk?: Chunk) {
     this.seq = seq;
     this.timestampMs = timestampMs;
     this.headers = headers;
     this.body = body;
-    this.#revision = revision;
+    this.#chunk = chunk;
   }
 
-  /** An idempotency key. No later record of a stream of this name has it, not even after a restore, which repeats `seq`. */
+  /** An idempotency key. No other record has it, not even after a restore, which repeats `seq`. */
   get id(): string {
-    return `${this.seq}-${this.timestampMs}-${this.#revision}`;
+    const { key = "", modRevision = 0 } = this.#chunk ?? {};
+    const hash = createHash("sha256").update(`${this.timestampMs} ${modRevision} `).update(key);
+    return `${this.seq}-${hash.digest("hex").slice(0, 24)}`;
   }
 
   /** Decodes the body as UTF-8. Invalid bytes become U+FFFD. */
@@ -124,10 +127,10 @@ function toPairs(headers: RecordHeaders): StreamRecordBytes["headers"] {
 }
 
 /** Decodes the chunk that starts at sequence number `seq`. @throws {ProtocolError} if the value is not a chunk. */
-export function recordsOf(seq: number, { modRevision, value }: Chunk): StreamRecord[] {
-  const { records, timestampMs } = decodeChunk(value);
+export function recordsOf(seq: number, chunk: Chunk): StreamRecord[] {
+  const { records, timestampMs } = decodeChunk(chunk.value);
   return records.map(
-    ({ body, headers }, at) => new StreamRecord(seq + at, timestampMs, headersOf(headers), body, modRevision),
+    ({ body, headers }, at) => new StreamRecord(seq + at, timestampMs, headersOf(headers), body, chunk),
   );
 }
 

@@ -36,51 +36,102 @@ export function withUntouched(stored: Uint8Array, json: string, schema: Schema):
   };
   const original = { value: decodeJson(stored, null) };
   const seen = read(original.value);
+  const reread = read();
+  // A converted field may have moved, so it is known by its name and value. Its stored form is no mistake.
+  const [converted, asStored] = [new Set(changedIn(seen, original)), new Set(changedIn(original, seen))];
+  for (const field of changedIn(written, reread))
+    if (converted.has(field) && !asStored.has(field)) throw convertsTwice(field.split('":')[0] ?? "");
   // A migration may have read the value with another schema.
-  const repairs = seen["issues"] ? [] : [...repairsIn([original, seen, written, read()], false)];
+  const repairs = seen["issues"] ? [] : [...repairsIn([original, seen, written, reread], json, false, true)];
   if (repairs.length === 0) return json;
   // Putting back a converted field would ignore a change that has meant that very number.
   const failed = tryOut(repairs) ? null : repairs.find((repair) => !tryOut([repair]) && repair.isNeeded);
-  if (failed) throw refusal(`the schema would convert "${failed.name}" twice: return it in its stored form`);
+  if (failed) throw convertsTwice(failed.name);
   return JSON.stringify(written.value);
 }
 
-/** @param isGuess whether the stored and the written version may be different items of an array. */
-function* repairsIn(parents: Versions, isGuess: boolean): Generator<Repair> {
+/** Yields the name and JSON of each scalar in `one` that `other` has in another form. Items have their array's name. */
+function* changedIn(one: unknown, other: unknown, name = ""): Generator<string> {
+  if (typeof one === "object" && one !== null)
+    for (const [at, part] of Object.entries(one))
+      yield* changedIn(part, fieldsOf(other)[at], Array.isArray(one) ? name : at);
+  else if (one !== other && other !== undefined && jsonOf(one) !== jsonOf(other))
+    yield `${name}":${jsonOf(one)}`;
+}
+
+/**
+ * @param json the whole value as it would be written.
+ * @param isGuess whether the written version may be another object than the stored one, which has taken its place.
+ * @param isWhole whether the parents hold the whole value, which stays the same record whatever changes in it.
+ */
+function* repairsIn(parents: Versions, json: string, isGuess: boolean, isWhole = false): Generator<Repair> {
   const [stored, seen, holder, reread] = parents.map(fieldsOf) as Versions<Fields>;
-  if (stored !== parents[0] || holder !== parents[2] || Array.isArray(stored) !== Array.isArray(holder))
-    return;
-  const pairs = Array.isArray(stored)
+  const isArray = Array.isArray(stored);
+  if (stored !== parents[0] || holder !== parents[2] || isArray !== Array.isArray(holder)) return;
+  const pairs = isArray
     ? pairItems([stored, seen, holder, reread])
     : Object.keys({ ...stored, ...holder }).map((name) => [name, name, true] as const);
   for (const [from, name, isSure] of pairs) {
     const field: Versions = [stored[from], seen[from], holder[name], reread[name]];
     const [other, asSeen, asWritten, asReread] = field;
-    const text = jsonOf(asWritten);
-    if (jsonOf(other) === text) continue;
-    if (jsonOf(asSeen) !== text) yield* repairsIn(field, isGuess || !isSure);
-    else if (isGuess && !(from in seen))
-      throw refusal(`a changed array's item would lose "${name}": use a schema that keeps unknown fields`);
+    const [seenText, text] = [jsonOf(asSeen), jsonOf(asWritten)];
+    if (jsonOf(other) === text || isDeepStrictEqual(other, asSeen)) continue;
+    if (seenText !== text) {
+      if (seenText && strips(other, asSeen) && json.includes(seenText))
+        throw refusal(`"${from}" has moved, and would lose what the schema strips`);
+      yield* repairsIn(field, json, isGuess || !isSure || (!isWhole && isReplaced(asSeen, asWritten)));
+    } else if (isGuess && !(from in seen))
+      throw refusal(`a changed object or item would lose "${name}": use a schema that keeps unknown fields`);
     else {
-      const isNeeded = !isDeepStrictEqual(asSeen, asReread);
+      // An item that cannot be put back shows that the schema has sorted its array.
+      const isNeeded = isArray || !isDeepStrictEqual(asSeen, asReread);
       // A default is written, unless that would change it.
       if (isNeeded || other !== undefined) yield { holder, name, other, isNeeded };
     }
   }
 }
 
+/** An object that keeps none of its scalars, such as a new address, must not inherit the old one's hidden fields. */
+function isReplaced(seen: unknown, written: unknown): boolean {
+  const scalars = Object.entries(fieldsOf(seen)).filter(([, part]) => typeof part !== "object");
+  return scalars.length > 0 && scalars.every(([name, part]) => part !== fieldsOf(written)[name]);
+}
+
+function strips(stored: unknown, seen: unknown): boolean {
+  if (typeof stored !== "object" || stored === null) return false;
+  return Object.entries(stored).some(
+    ([name, part]) => !(name in fieldsOf(seen)) || strips(part, fieldsOf(seen)[name]),
+  );
+}
+
 /** Pairs each stored item with the written one that is the same, wherever it has moved, and the others by their order. */
 function* pairItems([stored, seen, written, reread]: Versions<Fields>): Generator<[string, string, boolean]> {
-  const [changed, free, texts] = [[] as string[], Object.keys(written), Object.values(written).map(jsonOf)];
+  if (Array.isArray(seen) && seen.length < Number(stored["length"]))
+    throw refusal("a changed array would lose the items that the schema leaves out");
+  const free = new Set(Object.keys(written));
+  const places = new Map<unknown, string[]>();
+  for (const version of [written, reread])
+    for (const to of Object.keys(written).reverse()) {
+      const text = jsonOf(version[to]);
+      if (!places.get(text)?.push(to)) places.set(text, [to]);
+    }
+  const [changed, paired] = [[] as string[], new Map<unknown, unknown>()];
   for (const from of Object.keys(stored)) {
-    const text = jsonOf(seen[from]) ?? "";
-    let at = free.findIndex((to) => from in seen && isDeepStrictEqual(seen[from], reread[to]));
-    if (at < 0) at = free.findIndex((to) => texts[Number(to)] === text);
-    if (at < 0) changed.push(from);
-    else yield [from, free.splice(at, 1)[0] as string, true];
+    const text = jsonOf(seen[from]) ?? from;
+    let to = places.get(text)?.pop();
+    while (to !== undefined && !free.delete(to)) to = places.get(text)?.pop();
+    if (to !== undefined) {
+      paired.set(text, stored[from]);
+      yield [from, to, true];
+    } else if (paired.has(text) && [paired.get(text), stored[from]].some((item) => strips(item, seen[from])))
+      throw refusal(
+        "an array's items differ only in what the schema strips, so it is unclear which one is to go",
+      );
+    else changed.push(from);
   }
-  for (const [at, from] of free.length > 0 ? changed.entries() : [])
-    yield [from, free[Math.min(at, free.length - 1)] as string, false];
+  const others = [...free];
+  for (const [at, from] of changed.entries())
+    yield [from, others[Math.min(at, others.length - 1)] ?? "none", false];
 }
 
 /** Returns null for what has no JSON form, such as the BigInt that a schema may have made. */
@@ -94,3 +145,5 @@ export function jsonOf(value: unknown): string | null | undefined {
 
 const fieldsOf = (part: unknown) => Object(part) as Fields;
 const refusal = (message: string) => new RaftKvError("INVALID_VALUE", message);
+const convertsTwice = (name: string) =>
+  refusal(`the schema would convert "${name}" twice: return it in its stored form`);

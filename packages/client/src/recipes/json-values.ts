@@ -14,6 +14,7 @@ import type { GetOptions, RequestOptions } from "../options/options.js";
 import type { RangeOptions } from "../kv/range-query.js";
 import { decodeJson, encodeJson, toSchema } from "../model/schema.js";
 import type { Schema } from "../model/schema.js";
+import { TYPES_KEY } from "../model/key-value.js";
 import { jsonOf, withUntouched } from "../model/untouched.js";
 
 type Client = KeyValueClient & {
@@ -167,7 +168,7 @@ export class JsonValues<Input = unknown, Output = Input> {
     const page: [name: string, value: Output][] = [];
     const query = { ...rangeOptions, pageSize: limit + 1, skipStreams: true };
     for await (const kv of this.#client.range(range, query)) {
-      if (this.#isOfLock(kv)) continue;
+      if (this.#isOfLock(kv) || kv.key.endsWith(TYPES_KEY)) continue;
       if (page.length === limit) return { entries: page, next: page.at(-1)?.[0] ?? null };
       page.push(this.#entryOf(kv));
     }
@@ -185,7 +186,7 @@ export class JsonValues<Input = unknown, Output = Input> {
     const query = { ...options, limit: 0, pageSize, skipStreams: true };
     let count = 0;
     for await (const kv of this.#client.range({ prefix: this.#prefix }, query)) {
-      if (this.#isOfLock(kv)) continue;
+      if (this.#isOfLock(kv) || kv.key.endsWith(TYPES_KEY)) continue;
       yield this.#entryOf(kv);
       count += 1;
       if (count === limit) return;

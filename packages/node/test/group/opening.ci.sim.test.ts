@@ -230,12 +230,12 @@ describe("an open cluster's backup that is restored with --initial-auth (A12)", 
         expect(await usersAt(cluster, "n1")).to.include({ enabled: false });
       }));
 
-  it("stays open if it had begun closed, and was opened by `auth disable`", () =>
+  it("is closed also if it had begun closed, and was opened by `auth disable`", () =>
     simulate({ nodes: 1, settings: { ...settings, initialAuth: true } }, async (cluster) => {
       await allVote(cluster);
       await change(cluster, { kind: "disable" });
       await restore(cluster);
-      expect(await usersAt(cluster, "n1")).to.deep.equal({ ...CLOSED, enabled: false });
+      expect(await usersAt(cluster, "n1")).to.deep.equal(CLOSED);
     }));
 });
 

@@ -9,7 +9,7 @@ import { replaceFile } from "../../config/replace-file.js";
 import { unlessSet, variablesOf } from "../../config/variables.js";
 import { formatOfName } from "../../formats/formats.js";
 import { upstreamsText } from "../../formats/upstreams.js";
-import { WRITTEN_FORMATS, fileText } from "../../formats/write.js";
+import { WRITTEN_FORMATS, cannotHold, fileText } from "../../formats/write.js";
 import { fileArgument } from "../../input/directory-argument.js";
 import { parseDuration } from "../../input/duration.js";
 import { textOption } from "../../input/shared-options.js";
@@ -69,8 +69,11 @@ async function watch(context: Context, argv: WatchArguments, command: readonly s
   };
   // The cluster may be new, and not yet have the settings that the file still has. Upstreams come and go.
   let earlierFile = target?.format === "nginx" ? null : target;
+  let hasRun = false;
   return untilSignalled(async (signal) => {
     for await (const state of statesOf(followingOf(context, argv, prefix, signal))) {
+      if (state.spoilt !== null)
+        throw cannotHold(target?.format ?? "env", JSON.stringify(prefix + state.spoilt), "it is not UTF-8");
       if (state.values.size === 0) {
         const isKept =
           earlierFile !== null && (await hasMore(earlierFile.path, textOf(state, earlierFile.format)));
@@ -83,8 +86,10 @@ async function watch(context: Context, argv: WatchArguments, command: readonly s
       if (target !== null) await replaceFile(target.path, textOf(state, target.format));
       for (let pauseMs = RETRY_MS; !signal.aborted; pauseMs = Math.min(2 * pauseMs, RETRY_MS_MAX)) {
         const code = await runCommand(state);
+        hasRun ||= !NOT_RUN.has(code);
         if (code === 0) break;
-        if (NOT_RUN.has(code)) return code;
+        // A command that has run before may be missing only during a deployment.
+        if (NOT_RUN.has(code) && !hasRun) return code;
         context.err.write(`warning: ${command[0]} has exited with ${code} at revision ${state.revision}\n`);
         await pause(pauseMs, state.outdated);
         if (state.outdated.aborted) break;

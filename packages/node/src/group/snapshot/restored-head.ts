@@ -59,13 +59,12 @@ export function originOf(
   return { index, term, source, ...(jumps ? { jumpsFrom: revision } : {}), ...closingOf(state) };
 }
 
-/** A root without a password comes from --initial-auth, so authentication that is off beside it was turned off (A12). */
+/** Says at which revision of the users --initial-auth has closed an open state (A12). */
 function closingOf(state: Checkpoint["state"]): Pick<RestoredFrom, "closesAt"> {
   const { users } = new MachineState(FIRST_GROUP, (name) =>
     name === "users" ? (state.get(name) ?? null) : null,
   );
   const root = users.named(ROOT);
   const missingSteps = root === null ? 2 : Number(!root.roles.includes(ROOT));
-  const wasOpened = missingSteps === 0 && root?.secret.hash.length === 0;
-  return users.enabled || wasOpened ? {} : { closesAt: users.revision + missingSteps };
+  return users.enabled ? {} : { closesAt: users.revision + missingSteps };
 }
