@@ -201,10 +201,10 @@ export class Client extends KeyValueClient {
   }
 
   /** Returns a handle to a work queue. Nothing is sent. @throws {RaftKvError} INVALID_ARGUMENT. */
-  queue<Input = unknown, Output = Input>(
+  queue<Input = unknown, Output = Input, Result = unknown>(
     name: string,
     options: QueueOptions<Input, Output> = NO_OPTIONS,
-  ): Queue<Input, Output> {
+  ): Queue<Input, Output, Result> {
     return new Queue(this, this.#streams, name, options);
   }
 

@@ -1,4 +1,4 @@
-import { del } from "@raftkv/client";
+import { append, del } from "@raftkv/client";
 import { codeOf, failure, until } from "@raftkv/kit";
 import { expect } from "chai";
 import { alone } from "./support/simulated.js";
@@ -21,6 +21,19 @@ describe("calls about a key or a stream that may be missing", () => {
       expect(await failure(client.touch("k", { ttlSeconds: 60, signal }))).to.equal(reason);
       cluster.kill("n1");
       expect(await codeOf(client.touch("k", { ttlSeconds: 60, timeoutMs: 500 }))).not.to.equal("none");
+    }));
+
+  it("give the records of two streams different ids, also in one transaction", () =>
+    alone(async (client) => {
+      const names = ["mail", "sms"];
+      await client
+        .txn()
+        .then(...names.map((name) => append(name, [{ body: "" }])))
+        .commit();
+      const ids = new Set<string>();
+      for (const name of [...names, ...names])
+        for await (const { id } of client.stream(name).read()) ids.add(id);
+      expect(ids.size).to.equal(2);
     }));
 
   it("tell how far a consumer lags, counting trimmed records, and from the first record after a starting time", () =>

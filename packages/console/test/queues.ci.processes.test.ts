@@ -181,13 +181,9 @@ describeInBrowser("every tool, over a plain and an ordered queue (C35, F15)", ()
       "resume ledger",
     ])
       await must(ofQueue(line));
-    for (const line of [
-      "add ledger 1",
-      "purge ledger --yes",
-      "purge ledger --all --yes",
-      "promote ledger ann",
-    ])
+    for (const line of ["add ledger 1", "purge ledger --yes", "purge ledger --all", "promote ledger ann"])
       expect((await run(ofQueue(line))).code, line).to.not.equal(0);
+    expect((await run(ofQueue("retry ledger bad@cli-retry"))).err).to.contain('of the key "cli-retry"');
     await must(ofQueue("retry ledger cli-retry"));
     await must(ofQueue("skip ledger cli-skip"));
     const before = (await shop.client.put("mark", "")).revision;

@@ -75,7 +75,10 @@ export interface Job<Data = unknown> {
 }
 
 /** Does one job. The writes to `tx` are committed with the end of the job. The attempt fails if the handler throws. */
-export type JobHandler<Data = unknown> = (job: Job<Data>, tx: Stm) => unknown;
+export type JobHandler<Data = unknown, Result = unknown> = (
+  job: Job<Data>,
+  tx: Stm,
+) => Result | void | Promise<Result | void>;
 
 /** `job` names the attempt that has failed. It is null for an error of the worker itself. */
 export type WorkerErrorListener = (

@@ -52,6 +52,8 @@ import type {
 } from "./queue-options.js";
 import { declareSchedule, doubtAbout, listSchedules } from "./schedules/schedules.js";
 import type { Schedule } from "./schedules/schedules.js";
+import { backlogs } from "./ordered/backlogs.js";
+import { removeKey } from "./ordered/drops.js";
 import { waitForJob } from "./waiting.js";
 import { Worker } from "./worker/worker.js";
 
@@ -60,7 +62,7 @@ function isJobOperation(data: unknown): boolean {
 }
 
 /** A durable queue of jobs, which any number of programs may add to and work on (C15). */
-export class Queue<Input = unknown, Output = Input> {
+export class Queue<Input = unknown, Output = Input, Result = unknown> {
   readonly name: string;
   /** The prefix of the client's namespace, which is empty outside of one. */
   readonly namespace: string;
@@ -129,7 +131,7 @@ export class Queue<Input = unknown, Output = Input> {
   }
 
   /** Starts a worker, which runs until it or the client is closed. @throws {RaftKvError} INVALID_ARGUMENT. */
-  work(handler: JobHandler<Output>, options: WorkerOptions = NO_OPTIONS): Worker {
+  work(handler: JobHandler<Output, Result>, options: WorkerOptions = NO_OPTIONS): Worker {
     return new Worker(this.#context, this.#schema, handler as JobHandler, options);
   }
 
@@ -160,8 +162,13 @@ export class Queue<Input = unknown, Output = Input> {
    * @throws {RaftKvError} INVALID_ARGUMENT if the job is unfinished and has no `keepMs`, INVALID_VALUE if its result
    * could not be stored, or TIMEOUT.
    */
-  async wait(id: string, options: RequestOptions = NO_OPTIONS): Promise<JobInfo | null> {
-    return waitForJob(this.#context, toName("job's id", id), checkedRequestOptions("wait", options));
+  async wait(id: string, options: RequestOptions = NO_OPTIONS): Promise<JobInfo<Result> | null> {
+    const job = await waitForJob(
+      this.#context,
+      toName("job's id", id),
+      checkedRequestOptions("wait", options),
+    );
+    return job as JobInfo<Result> | null;
   }
 
   /** Lists the jobs of one state, page by page. Fails like `get`. */
@@ -212,12 +219,22 @@ export class Queue<Input = unknown, Output = Input> {
     return removeJob(this.#context, toName("job's id", id), requestOptionsOf(options));
   }
 
-  /** Removes the dead, the done or all jobs, in several transactions, and returns their number. Fails like `put`. */
+  /**
+   * Removes the dead, the done or all jobs and items, in several transactions, and returns their number.
+   * @throws {RaftKvError} INVALID_ARGUMENT for dead items, which others may wait behind, and the errors of `put`.
+   */
   async purge(which: "dead" | "done" | "all", options: RequestOptions = NO_OPTIONS): Promise<number> {
     REQUEST_OPTIONS.check("purge", options);
     if (which !== "dead" && which !== "done" && which !== "all")
       throw invalid(`purge() takes "dead", "done" or "all", not ${JSON.stringify(which)}`);
-    return purgeJobs(this.#context, which, requestOptionsOf(options));
+    const [context, request] = [this.#context, requestOptionsOf(options)];
+    let items = 0;
+    for await (const page of which === "all" ? backlogs(context, request) : [])
+      for (const { key } of page) {
+        const before = items;
+        await removeKey(context, key, (removed) => (items = before + removed), request);
+      }
+    return items + (await purgeJobs(context, which, request));
   }
 
   /**

@@ -95,7 +95,11 @@ export function DropItems({
     }
   };
   const [verb, question, effect] = isSkip
-    ? ["Skip it", "Skip the dead item of ", "The item is dropped, and the key goes on with the next."]
+    ? [
+        "Skip it",
+        "Skip the dead item of ",
+        "The item is dropped for good, and the key goes on with the next.",
+      ]
     : [
         "Remove them",
         `Remove all ${counted(items, "item")} of `,

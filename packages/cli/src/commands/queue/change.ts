@@ -73,6 +73,11 @@ export async function add(
   return sayDone(context, argv.json, id, { id });
 }
 
+async function keyHint(queue: Queue, id: string): Promise<string | null> {
+  const { key = id } = (await queue.get(id)) ?? {};
+  return key === id ? null : `that is an item of the key ${JSON.stringify(key)}, so give the key`;
+}
+
 export async function retry(
   context: Context,
   argv: QueueArguments & Texts<"id"> & { all: boolean },
@@ -82,7 +87,7 @@ export async function retry(
   const retried = await withQueue(context, argv, async (queue, hint, client) => {
     if (id !== null) {
       if (await queue.retry(id)) return 1;
-      throw jobNotFound("dead job", id, await hint());
+      throw jobNotFound("dead job", id, (await keyHint(queue, id)) ?? (await hint()));
     }
     const count = await queue.retryAll();
     for await (const job of queue.dead())
@@ -100,20 +105,16 @@ export async function purge(
   const which = purgedJobs(argv);
   const removed = await withQueue(context, argv, async (queue, hint, client) => {
     const counts = await queue.status();
-    const hasUnfinished = (which === "all" ? STATES : ["dead" as const]).some((state) => counts[state] > 0);
-    if (
-      which !== "done" &&
-      hasUnfinished &&
-      (await client.orderedQueue(queue.name).keys().next()).done !== true
-    )
+    const dropsItems = which !== "done" && counts.ordered === true;
+    if (dropsItems && which === "dead" && counts.dead > 0)
       throw usageError(
-        "a purge would leave the items of this ordered queue: use `queue skip` or `queue remove` for each key",
+        "other items may wait behind the dead ones: use `queue skip` or `queue remove` for each key",
       );
     if (!argv.yes) {
       const allStates = counts.done > 0 ? [...STATES, "done" as const] : STATES;
       const states = which === "all" ? allStates : [which];
       const jobs = states.map((state) => `${counts[state]} ${state}`).join(", ");
-      const message = `nothing was changed: add --yes to remove the jobs (${jobs})`;
+      const message = `nothing was changed: add --yes to remove the ${dropsItems ? "items for good" : "jobs"} (${jobs})`;
       throw new CliError("NOT_CONFIRMED", EXIT.usage, hinted(message, await hint()));
     }
     // `queue unpurge` needs the purge's range of revisions, so the revision is read before and after it.
@@ -122,7 +123,7 @@ export async function purge(
       const lastRevision = await currentRevision(client, queue).catch(() => null);
       const revisions = lastRevision === null ? [firstRevision] : [firstRevision, lastRevision];
       const line = unpurgeCommand(context, argv, queue, revisions);
-      if (!argv.json) context.err.write(`to bring the jobs back: ${line}\n`);
+      if (!argv.json && !dropsItems) context.err.write(`to bring the jobs back: ${line}\n`);
     };
     const count = await queue.purge(which).catch(async (error: unknown) => {
       // A failed purge may have removed some of the jobs.
@@ -176,9 +177,11 @@ export async function remove(context: Context, argv: QueueArguments & { id: stri
   const onProgress = (removed: number): void => report(`${counted((items = removed), "item")} so far`);
   const removal = async (queue: Queue, client: Client) => {
     const ordered = client.orderedQueue(queue.name);
-    return (await ordered.get(id)) === null ? queue.remove(id) : ordered.remove(id, { onProgress });
+    if (await ((await ordered.get(id)) === null ? queue.remove(id) : ordered.remove(id, { onProgress })))
+      return;
+    throw jobNotFound("job or key", id, await keyHint(queue, id));
   };
-  if (!(await withExistingQueue(context, argv, removal))) throw jobNotFound("job or key", id);
+  await withExistingQueue(context, argv, removal);
   const [removed, noun] = items === 0 ? [1, "job"] : [items, "item"];
   return sayDone(context, argv.json, `${counted(removed, noun)} removed`, { removed });
 }

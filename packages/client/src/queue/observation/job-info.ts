@@ -16,7 +16,7 @@ export const JOB_STATES = ["waiting", "delayed", "active", "dead", "done"] as co
 
 export type JobState = (typeof JOB_STATES)[number];
 
-export interface JobInfo {
+export interface JobInfo<Result = unknown> {
   readonly id: string;
   readonly state: JobState;
   /** The schema has not checked this data. It is undefined if it is not JSON, or if the job is done and was large. */
@@ -35,7 +35,7 @@ export interface JobInfo {
   /** The last value that the handler of an active job has given to `job.progress`. */
   readonly progress: unknown;
   /** What the handler of a done job has returned. */
-  readonly result: unknown;
+  readonly result: Result | undefined;
   /** The error of the last attempt that failed, with its causes. */
   readonly error: string | null;
   readonly stack: string | null;

@@ -30,7 +30,7 @@ export async function queueMetrics(
   REQUEST_OPTIONS.check("queueMetrics", options);
   const given: unknown = queues;
   if (!Array.isArray(given) || !queues.every((queue) => typeof Object(queue).status === "function"))
-    throw invalid("queueMetrics() takes an array of queues, such as [client.queue(name)]");
+    throw invalid("queueMetrics() takes an array of queues, such as [client.queue(name), ordered.jobs]");
   // Prometheus sets the label `namespace` by itself on Kubernetes.
   const byLabels = new Map(
     queues.map((queue) => [`queue=${quoted(queue.name)},prefix=${quoted(queue.namespace)}`, queue]),

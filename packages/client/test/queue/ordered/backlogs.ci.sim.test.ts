@@ -53,13 +53,16 @@ describe("the backlogs of an ordered queue (C35)", () => {
       const worker = queue.work(() => Promise.reject(new PermanentError("no")), QUIET);
       await reaches(jobs, { dead: 1, waiting: 2 });
       await worker.close();
-      for (const change of [() => jobs.remove("a"), () => jobs.purge("dead"), () => jobs.purge("all")])
+      for (const change of [() => jobs.remove("a"), () => jobs.purge("dead")])
         expect(await codeOf(change)).to.equal("INVALID_ARGUMENT");
       const seen: unknown[] = [];
       jobs.work(({ data }) => void seen.push(data));
       await jobs.retryAll();
       await reaches(jobs);
       expect([seen, await leftOver(client)]).to.deep.equal([[1, 2, 3], 0]);
+      await jobs.pause();
+      await filled(client, { a: 2, b: 3 });
+      expect([await jobs.purge("all"), await leftOver(client)]).to.deep.equal([5, 0]);
     }),
   );
 
