@@ -41,7 +41,23 @@ describe("a JSON value that is read through a schema, changed and written back",
       a: { ...a, n: 2 },
       b,
     });
-    await check(nested, { a }, () => ({ a: { id: 7, n: 7 } }), REFUSED);
+    const [one, twin] = [
+      { n: 1, more: 1 },
+      { n: 1, more: 2 },
+    ];
+    const counters = z.record(z.string(), counted);
+    await check(counters, { one, twin }, (all) => ({ ...all, one: count(all["one"]!) }), {
+      one: { ...one, n: 2 },
+      twin,
+    });
+    await check(counters, { one, twin }, (all) => ({ twin: all["twin"] }), { twin });
+    const wallet = z.object({ card: z.object({ last4: z.string() }) });
+    await check(
+      wallet,
+      { card: { last4: "1111", token: "t" } },
+      () => ({ card: { last4: "2222" } }),
+      REFUSED,
+    );
   });
 
   it("keeps a field that the schema tidies or replaces as it is stored, and writes a default", async () => {
@@ -114,6 +130,7 @@ describe("a JSON value that is read through a schema, changed and written back",
       (all) => all.map(count).toReversed(),
       REFUSED,
     );
+    await check(z.record(z.string(), euros), { a: 1999 }, (all) => ({ b: all["a"] }), REFUSED);
     const withDefault = shop(counted.extend({ gift: z.boolean().default(false) }));
     await check(withDefault, { cart: [{ n: 1 }], saved: [] }, move, {
       cart: [],

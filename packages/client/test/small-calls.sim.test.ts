@@ -25,7 +25,7 @@ describe("calls about a key or a stream that may be missing", () => {
 
   it("give the records of two streams different ids, also in one transaction", () =>
     alone(async (client) => {
-      const names = ["mail", "sms"];
+      const names = ["a/mail", "b/mail"];
       await client
         .txn()
         .then(...names.map((name) => append(name, [{ body: "" }])))
@@ -33,6 +33,8 @@ describe("calls about a key or a stream that may be missing", () => {
       const ids = new Set<string>();
       for (const name of [...names, ...names])
         for await (const { id } of client.stream(name).read()) ids.add(id);
+      for (const prefix of ["a/", "b/"])
+        for await (const { id } of client.namespace(prefix).stream("mail").read()) ids.add(id);
       expect(ids.size).to.equal(2);
     }));
 

@@ -10,7 +10,7 @@ type Protocol = typeof today;
 type GroupId = Parameters<Protocol["encodePeerFrame"]>[0];
 
 /** 0.10.0 is the last release with an encoder of its own. */
-const RELEASE = RELEASES[12];
+const RELEASE = RELEASES[11];
 const GROUP = 1 as GroupId;
 /** These numbers lie around the points at which the encoding changes. */
 const COUNTS = [0, 5, 6, 7, 8, 16, 31, 32, 53].flatMap((bits) => [2 ** bits - 1, 2 ** bits]).slice(0, -1);

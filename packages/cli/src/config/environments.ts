@@ -46,6 +46,7 @@ export async function* environmentsOf(
   let earlier: Settings | null = null;
   let source: Client | null = null;
   for await (const state of statesOf(following)) {
+    if (state.spoilt !== null) continue;
     const settings = await newestSettings(state, following);
     if (settings === null) continue;
     for (const name of earlier?.values.keys() ?? []) {

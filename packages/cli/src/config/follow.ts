@@ -118,7 +118,7 @@ async function keepMirroring(
         consistency,
         signal: patiently(signal),
         onInvalid(key, { message }) {
-          warn(`${message}, so that write is ignored`);
+          warn(message);
           if (settings.some(([name]) => prefix + name === key)) report(key.slice(prefix.length));
         },
         onChange(changes) {

@@ -35,20 +35,27 @@ export class StreamRecord {
   readonly headers: RecordHeaders;
   /** The body. It shares its buffer with the other records of the same append. */
   readonly body: Uint8Array;
-  readonly #chunk: Chunk | undefined;
+  /** The revision and the whole key of the record's chunk. */
+  readonly #origin: readonly Bytes[];
 
-  constructor(seq: number, timestampMs: number, headers: RecordHeaders, body: Uint8Array, chunk?: Chunk) {
+  constructor(
+    seq: number,
+    timestampMs: number,
+    headers: RecordHeaders,
+    body: Uint8Array,
+    origin: readonly Bytes[] = [],
+  ) {
     this.seq = seq;
     this.timestampMs = timestampMs;
     this.headers = headers;
     this.body = body;
-    this.#chunk = chunk;
+    this.#origin = origin;
   }
 
   /** An idempotency key. No other record has it, not even after a restore, which repeats `seq`. */
   get id(): string {
-    const { key = "", modRevision = 0 } = this.#chunk ?? {};
-    const hash = createHash("sha256").update(`${this.timestampMs} ${modRevision} `).update(key);
+    const hash = createHash("sha256").update(`${this.timestampMs} `);
+    for (const part of this.#origin) hash.update(part);
     return `${this.seq}-${hash.digest("hex").slice(0, 24)}`;
   }
 
@@ -127,10 +134,11 @@ function toPairs(headers: RecordHeaders): StreamRecordBytes["headers"] {
 }
 
 /** Decodes the chunk that starts at sequence number `seq`. @throws {ProtocolError} if the value is not a chunk. */
-export function recordsOf(seq: number, chunk: Chunk): StreamRecord[] {
+export function recordsOf(seq: number, chunk: Chunk, prefix: Bytes = ""): StreamRecord[] {
+  const origin = [`${chunk.modRevision} `, prefix, chunk.key];
   const { records, timestampMs } = decodeChunk(chunk.value);
   return records.map(
-    ({ body, headers }, at) => new StreamRecord(seq + at, timestampMs, headersOf(headers), body, chunk),
+    ({ body, headers }, at) => new StreamRecord(seq + at, timestampMs, headersOf(headers), body, origin),
   );
 }
 

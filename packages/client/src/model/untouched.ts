@@ -37,12 +37,18 @@ export function withUntouched(stored: Uint8Array, json: string, schema: Schema):
   const original = { value: decodeJson(stored, null) };
   const seen = read(original.value);
   const reread = read();
-  // A converted field may have moved, so it is known by its name and value. Its stored form is no mistake.
-  const [converted, asStored] = [new Set(changedIn(seen, original)), new Set(changedIn(original, seen))];
-  for (const field of changedIn(written, reread))
-    if (converted.has(field) && !asStored.has(field)) throw convertsTwice(field.split('":')[0] ?? "");
+  // A converted field may have moved, so it is known by its value. A value that is also stored so is no mistake.
+  const [converted, asStored] = [new Map(changedIn(seen, original)), new Map(changedIn(original, seen))];
+  for (const [text, name] of changedIn(written, reread))
+    if (converted.has(text) && !asStored.has(text)) throw convertsTwice(name);
+  let counts: Map<unknown, number> | undefined;
+  // A part that has left its place has moved if the value still has as many like it.
+  const hasMoved = (text: string) =>
+    ((counts ??= tally(seen, -1, tally(written, 1, new Map()))).get(text) ?? -1) >= 0;
   // A migration may have read the value with another schema.
-  const repairs = seen["issues"] ? [] : [...repairsIn([original, seen, written, reread], json, false, true)];
+  const repairs = seen["issues"]
+    ? []
+    : [...repairsIn([original, seen, written, reread], hasMoved, false, true)];
   if (repairs.length === 0) return json;
   // Putting back a converted field would ignore a change that has meant that very number.
   const failed = tryOut(repairs) ? null : repairs.find((repair) => !tryOut([repair]) && repair.isNeeded);
@@ -50,21 +56,24 @@ export function withUntouched(stored: Uint8Array, json: string, schema: Schema):
   return JSON.stringify(written.value);
 }
 
-/** Yields the name and JSON of each scalar in `one` that `other` has in another form. Items have their array's name. */
-function* changedIn(one: unknown, other: unknown, name = ""): Generator<string> {
+/** Yields the JSON and the name of each scalar in `one` that `other` has in another form. Items have their array's name. */
+function* changedIn(one: unknown, other: unknown, name = ""): Generator<[unknown, string]> {
   if (typeof one === "object" && one !== null)
     for (const [at, part] of Object.entries(one))
       yield* changedIn(part, fieldsOf(other)[at], Array.isArray(one) ? name : at);
-  else if (one !== other && other !== undefined && jsonOf(one) !== jsonOf(other))
-    yield `${name}":${jsonOf(one)}`;
+  else if (one !== other && other !== undefined && jsonOf(one) !== jsonOf(other)) yield [jsonOf(one), name];
 }
 
 /**
- * @param json the whole value as it would be written.
  * @param isGuess whether the written version may be another object than the stored one, which has taken its place.
  * @param isWhole whether the parents hold the whole value, which stays the same record whatever changes in it.
  */
-function* repairsIn(parents: Versions, json: string, isGuess: boolean, isWhole = false): Generator<Repair> {
+function* repairsIn(
+  parents: Versions,
+  hasMoved: (text: string) => boolean,
+  isGuess: boolean,
+  isWhole = false,
+): Generator<Repair> {
   const [stored, seen, holder, reread] = parents.map(fieldsOf) as Versions<Fields>;
   const isArray = Array.isArray(stored);
   if (stored !== parents[0] || holder !== parents[2] || isArray !== Array.isArray(holder)) return;
@@ -77,9 +86,9 @@ function* repairsIn(parents: Versions, json: string, isGuess: boolean, isWhole =
     const [seenText, text] = [jsonOf(asSeen), jsonOf(asWritten)];
     if (jsonOf(other) === text || isDeepStrictEqual(other, asSeen)) continue;
     if (seenText !== text) {
-      if (seenText && strips(other, asSeen) && json.includes(seenText))
+      if (seenText && strips(other, asSeen) && hasMoved(seenText))
         throw refusal(`"${from}" has moved, and would lose what the schema strips`);
-      yield* repairsIn(field, json, isGuess || !isSure || (!isWhole && isReplaced(asSeen, asWritten)));
+      yield* repairsIn(field, hasMoved, isGuess || !isSure || (!isWhole && isReplaced(asSeen, asWritten)));
     } else if (isGuess && !(from in seen))
       throw refusal(`a changed object or item would lose "${name}": use a schema that keeps unknown fields`);
     else {
@@ -91,17 +100,26 @@ function* repairsIn(parents: Versions, json: string, isGuess: boolean, isWhole =
   }
 }
 
-/** An object that keeps none of its scalars, such as a new address, must not inherit the old one's hidden fields. */
+/** Adds `step` to the count of each object's JSON within a value. */
+function tally(value: unknown, step: number, counts: Map<unknown, number>): Map<unknown, number> {
+  if (!isPlain(value)) return counts;
+  const text = jsonOf(value);
+  for (const part of Object.values(value)) tally(part, step, counts);
+  return counts.set(text, (counts.get(text) ?? 0) + step);
+}
+
+/** An object with text whose scalars have all changed, such as a new address, must not inherit the old one's hidden fields. */
 function isReplaced(seen: unknown, written: unknown): boolean {
-  const scalars = Object.entries(fieldsOf(seen)).filter(([, part]) => typeof part !== "object");
-  return scalars.length > 0 && scalars.every(([name, part]) => part !== fieldsOf(written)[name]);
+  const scalars = isPlain(seen) ? Object.entries(seen).filter(([, part]) => typeof part !== "object") : [];
+  return (
+    scalars.some(([, part]) => typeof part === "string") &&
+    scalars.every(([name, part]) => part !== fieldsOf(written)[name])
+  );
 }
 
 function strips(stored: unknown, seen: unknown): boolean {
-  if (typeof stored !== "object" || stored === null) return false;
-  return Object.entries(stored).some(
-    ([name, part]) => !(name in fieldsOf(seen)) || strips(part, fieldsOf(seen)[name]),
-  );
+  if (!isPlain(stored) || !isPlain(seen)) return false;
+  return Object.entries(stored).some(([name, part]) => !(name in seen) || strips(part, seen[name]));
 }
 
 /** Pairs each stored item with the written one that is the same, wherever it has moved, and the others by their order. */
@@ -143,6 +161,8 @@ export function jsonOf(value: unknown): string | null | undefined {
   }
 }
 
+const isPlain = (part: unknown): part is Fields =>
+  Array.isArray(part) || Object.prototype.toString.call(part) === "[object Object]";
 const fieldsOf = (part: unknown) => Object(part) as Fields;
 const refusal = (message: string) => new RaftKvError("INVALID_VALUE", message);
 const convertsTwice = (name: string) =>

@@ -1,6 +1,6 @@
 // The administrative changes to a queue: pause, retry, promote, remove and purge. A job's "entry" is its key under
 // `due`, and a "plain" name is an entry's name before a priority or mark is added. layout.ts describes all keys.
-import type { Compare } from "@raftkv/protocol";
+import type { Compare, RaftKvError } from "@raftkv/protocol";
 import { invalid } from "../base/invalid.js";
 import type { KeyValue } from "../model/key-value.js";
 import { compare, del, get, put } from "../model/operations.js";
@@ -209,6 +209,12 @@ export function lacksItems(layout: Layout, id: string): Compare {
   return compare(new Folder(layout, id).tail).version.equals(0);
 }
 
+/** A purge spares a key whose items were added meanwhile. */
+function unlessItems(error: RaftKvError): false {
+  if (error.code === "INVALID_ARGUMENT") return false;
+  throw error;
+}
+
 function hasItems(key: string): Error {
   return invalid(
     `${JSON.stringify(key)} is a key with items in an ordered queue: skip its dead item, or remove the key with all its items`,
@@ -219,17 +225,21 @@ export async function purgeJobs(
   context: QueueContext,
   which: "dead" | "done" | "all",
   options: RequestOptions,
+  removeItems = () => Promise.resolve(0),
 ): Promise<number> {
   const { clock, layout } = context;
   const purge = new Purge(context, options);
   if (which === "done") return purge.deleteKeys(layout.result);
   const startRevision = await purge.revisionNow();
-  // The items behind a dead one have not failed, so removing them along with it would be a surprise.
-  for await (const page of backlogsWithJobs(context, { ...options, revision: startRevision }))
-    for (const { key, name } of page) if (which === "all" || !name) throw hasItems(key);
-  if (which === "dead") return purge.removeJobs("dead");
+  if (which === "dead") {
+    // The items behind a dead one have not failed, so removing them along with it would be a surprise.
+    for await (const page of backlogsWithJobs(context, { ...options, revision: startRevision }))
+      for (const { key, name } of page) if (!name) throw hasItems(key);
+    return purge.removeJobs("dead");
+  }
+  let removed = await removeItems();
   // Results are deleted first. Removing a job also deletes an earlier result with its id, which would go uncounted.
-  let removed = await purge.deleteKeys(layout.result);
+  removed += await purge.deleteKeys(layout.result);
   removed += await purge.removeJobs("due");
   removed += await purge.removeJobs("dead");
   removed += await purge.removeMovedJobs();
@@ -292,7 +302,8 @@ class Purge {
     let removed = 0;
     for await (const { entries } of this.#pages(prefix, { keysOnly: true, maxCreateRevision }))
       for (const { key } of entries)
-        if (await removeJob(this.#context, key.slice(prefix.length), this.#options)) removed += 1;
+        if (await removeJob(this.#context, key.slice(prefix.length), this.#options).catch(unlessItems))
+          removed += 1;
     return removed;
   }
 

@@ -52,8 +52,7 @@ import type {
 } from "./queue-options.js";
 import { declareSchedule, doubtAbout, listSchedules } from "./schedules/schedules.js";
 import type { Schedule } from "./schedules/schedules.js";
-import { backlogs } from "./ordered/backlogs.js";
-import { removeKey } from "./ordered/drops.js";
+import { removeKeys } from "./ordered/drops.js";
 import { waitForJob } from "./waiting.js";
 import { Worker } from "./worker/worker.js";
 
@@ -228,13 +227,7 @@ export class Queue<Input = unknown, Output = Input, Result = unknown> {
     if (which !== "dead" && which !== "done" && which !== "all")
       throw invalid(`purge() takes "dead", "done" or "all", not ${JSON.stringify(which)}`);
     const [context, request] = [this.#context, requestOptionsOf(options)];
-    let items = 0;
-    for await (const page of which === "all" ? backlogs(context, request) : [])
-      for (const { key } of page) {
-        const before = items;
-        await removeKey(context, key, (removed) => (items = before + removed), request);
-      }
-    return items + (await purgeJobs(context, which, request));
+    return purgeJobs(context, which, request, () => removeKeys(context, request));
   }
 
   /**

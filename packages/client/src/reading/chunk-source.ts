@@ -10,6 +10,8 @@ import { backoffMs } from "../base/backoff.js";
 import { OutageWarning } from "../base/outage-warning.js";
 import { isPatient, patiently } from "../base/passing.js";
 import type { ReadPlan } from "./read-plan.js";
+import { recordsOf } from "../model/records.js";
+import type { StreamRecord } from "../model/records.js";
 import type { StreamContext } from "./stream-context.js";
 
 const BACKOFF_MS = { first: 10, last: 500 };
@@ -49,6 +51,10 @@ export class ChunkSource {
     this.signal = plan.follow || isPatient(plan.signal) ? patiently(signal) : signal;
     this.outageWarning = new OutageWarning(context.watches, "a follower of a stream");
     this.#streamId = plan.id;
+  }
+
+  recordsOf(chunk: KeyValue): StreamRecord[] {
+    return recordsOf(seqOf(chunk), chunk, this.context.namespace?.prefix);
   }
 
   /** Like `fetchView`, but a missing stream is not an error unless this read has seen the stream before. */

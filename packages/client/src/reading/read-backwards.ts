@@ -1,6 +1,4 @@
-import { seqOf } from "./chunk-source.js";
 import type { ChunkSource } from "./chunk-source.js";
-import { recordsOf } from "../model/records.js";
 import type { StreamRecord } from "../model/records.js";
 
 /**
@@ -24,7 +22,7 @@ export async function* backwardPages(
       // The records of a page are consecutive, because trimming removes only the oldest chunks. Subtracting their
       // number from `to` therefore gives the sequence number of the oldest record in the page.
       for (const kv of chunks)
-        for (const record of recordsOf(seqOf(kv), kv).reverse())
+        for (const record of source.recordsOf(kv).reverse())
           if (record.seq >= from && record.seq < to) page.push(record);
       to -= page.length;
       source.progressed();

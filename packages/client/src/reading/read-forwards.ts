@@ -5,7 +5,6 @@ import { seqOf } from "./chunk-source.js";
 import type { ChunkSource, View } from "./chunk-source.js";
 import { ChunkWatch } from "./chunk-watch.js";
 import type { Start } from "./read-plan.js";
-import { recordsOf } from "../model/records.js";
 import type { StreamRecord } from "../model/records.js";
 
 /**
@@ -124,7 +123,7 @@ export class ForwardReader {
     const to = Math.min(view.stream.next, this.#endSeq, this.#nextRecordSeq + this.#source.plan.limit);
     for await (const chunks of this.#source.pages(view, this.#nextChunkSeq, this.#isAtEnd ? 0 : to)) {
       const page: StreamRecord[] = [];
-      const isContiguous = chunks.every((kv) => this.#addChunk(page, recordsOf(seqOf(kv), kv)));
+      const isContiguous = chunks.every((kv) => this.#addChunk(page, this.#source.recordsOf(kv)));
       if (page.length > 0) yield page;
       if (!isContiguous) return;
     }
@@ -165,7 +164,7 @@ export class ForwardReader {
         if (event.kv === null) isNewestDeleted ||= seqOf(event) >= this.#lastChunkSeq;
         // If the newest chunk was deleted, the stream may have been deleted and recreated. A later chunk is then not
         // trusted, even if it starts at the expected sequence number.
-        else if (isNewestDeleted || !this.#addChunk(page, decodeOnce(event.kv))) return "gap";
+        else if (isNewestDeleted || !this.#addChunk(page, decodeOnce(this.#source, event.kv))) return "gap";
       }
     }
     return isNewestDeleted ? "deletion" : null;
@@ -200,10 +199,10 @@ export class ForwardReader {
   }
 }
 
-function decodeOnce(kv: KeyValue): readonly StreamRecord[] {
+function decodeOnce(source: ChunkSource, kv: KeyValue): readonly StreamRecord[] {
   let records = decodedChunks.get(kv);
   if (records === undefined) {
-    records = recordsOf(seqOf(kv), kv);
+    records = source.recordsOf(kv);
     decodedChunks.set(kv, records);
   }
   return records;

@@ -26,6 +26,7 @@ export function Queue({ params, queue }: { queue: QueueAddress; params: Params }
   if (first === null && data !== undefined) setFirst(URGENCY.find((state) => data[state] > 0) ?? "waiting");
   const state = STATES.find((one) => one === params["state"]) ?? first;
   const id = params["job"];
+  const searched = data?.ordered ? "A key, or an item's id" : "A job's id";
   const starting = useAction();
   const shared = { queue, mayWrite, starting, onChange: status.reload };
   return (
@@ -52,8 +53,8 @@ export function Queue({ params, queue }: { queue: QueueAddress; params: Params }
               <input
                 name="job"
                 type="search"
-                aria-label="A job's id"
-                placeholder="A job's id"
+                aria-label={searched}
+                placeholder={searched}
                 spellcheck={false}
               />
             </form>

@@ -114,6 +114,8 @@ async function isTaken(tx: Attempt, { context: { clock, layout }, id, once }: Ne
 interface Waiter {
   readonly item: NewItem;
   readonly deadlineMs: number;
+  /** Whether a commit with the item has been sent. */
+  isSent: boolean;
   readonly resolve: (added: Added) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -161,10 +163,14 @@ class Line {
     const lastTail = this.#lastTail;
     let newTail = (this.#lastTail = null) as KeyValue | null;
     const write: LateWriter<null> = async (late, _, call) => {
-      const items = this.batch.flatMap((waiter) => (this.waiters.has(waiter) ? [waiter.item] : []));
-      const isReady = await writeItems(late, items, call, lastTail);
-      newTail = isReady && items.some(({ number }) => number > 0) ? await late.get(tail) : null;
-      return isReady;
+      const wanted = this.batch.filter((waiter) => this.waiters.has(waiter));
+      const items = wanted.map(({ item }) => item);
+      if (!(await writeItems(late, items, call, lastTail))) return false;
+      newTail = items.some(({ number }) => number > 0) ? await late.get(tail) : null;
+      // An add that has given up meanwhile has been told that nothing was written.
+      if (!wanted.every((waiter) => this.waiters.has(waiter))) return false;
+      for (const waiter of wanted) waiter.isSent = true;
+      return true;
     };
     const body = (tx: Attempt): Attempt => (tx.atCommit(write, null, prefix), tx);
     const { revision } = await transact(context.stm, body, { timeoutMs, requestMsMin: 0, signal: null });
@@ -203,16 +209,20 @@ export async function addInLine(item: NewItem, options: RequestOptions): Promise
 
   let waiter!: Waiter;
   const outcome = new Promise<Added>((resolve, reject) => {
-    line.waiters.add((waiter = { item, deadlineMs: performance.now() + timeoutMs, resolve, reject }));
+    line.waiters.add(
+      (waiter = { item, deadlineMs: performance.now() + timeoutMs, isSent: false, resolve, reject }),
+    );
   });
-  const message = (ms: number): string =>
-    `earlier adds to the key took more than ${ms} ms: nothing was written`;
+  const message = (ms: number): string => `the add could not be sent within ${ms} ms: nothing was written`;
   try {
     return await waitWithin(outcome, { ...options, timeoutMs }, message);
   } catch (error) {
     if (options.signal?.aborted === true || !line.batch.includes(waiter)) throw error;
     // Only the batch knows whether the item is stored, or else the cause. It has the time of its most patient add.
-    const giveUp = () => Promise.reject(unknownOutcome(`no answer came within ${timeoutMs} ms`));
+    const giveUp = (): never => {
+      line.waiters.delete(waiter);
+      throw waiter.isSent ? unknownOutcome(`no answer came within ${timeoutMs} ms`) : error;
+    };
     return await Promise.race([outcome, delay(GRACE_MS, { ref: false }).then(giveUp)]);
   } finally {
     line.waiters.delete(waiter);

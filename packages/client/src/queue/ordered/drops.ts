@@ -14,6 +14,7 @@ import { found, parsed, prefixed } from "../context.js";
 import type { QueueContext, QueueReader } from "../context.js";
 import { decodeJob, encodeJob } from "../layout.js";
 import { STOPPED, dataOf } from "../observation/job-info.js";
+import { backlogs } from "./backlogs.js";
 import {
   Folder,
   afterItems,
@@ -149,6 +150,17 @@ export async function removeKey(
     onProgress?.(removed);
     if (plan.isLast) return true;
   }
+}
+
+/** Drops all keys, and returns the number of their items. */
+export async function removeKeys(context: QueueContext, options: RequestOptions): Promise<number> {
+  let items = 0;
+  for await (const page of backlogs(context, options))
+    for (const { key } of page) {
+      const before = items;
+      await removeKey(context, key, (removed) => (items = before + removed), options);
+    }
+  return items;
 }
 
 /**

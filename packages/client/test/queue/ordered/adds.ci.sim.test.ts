@@ -100,6 +100,10 @@ describe("the adds to an ordered queue (C35)", () => {
       await pause(1_000);
       const codes = await Promise.all([1, 2].map((item) => codeOf(() => queue.add("a", item))));
       expect(codes).to.deep.equal(["UNAVAILABLE", "UNAVAILABLE"]);
+      const unsent = await Promise.all(
+        [100, 9_000].map((timeoutMs) => codeOf(() => queue.add("a", 1, { timeoutMs }))),
+      );
+      expect(unsent).to.deep.equal(["TIMEOUT", "UNAVAILABLE"]);
     }),
   );
 

@@ -63,6 +63,13 @@ describe("the backlogs of an ordered queue (C35)", () => {
       await jobs.pause();
       await filled(client, { a: 2, b: 3 });
       expect([await jobs.purge("all"), await leftOver(client)]).to.deep.equal([5, 0]);
+      const purged = new AbortController();
+      const producing = (async () => {
+        while (!purged.signal.aborted) await queue.add("busy", 1);
+      })();
+      await jobs.purge("all").finally(() => purged.abort());
+      await producing;
+      expect(await queue.get("busy")).to.include({ state: "waiting" });
     }),
   );
 
