@@ -42,8 +42,8 @@ const MUTANTS = [
   ofRun("a key ends although its handler has added to it", " || isWritten(folder.tail)", "", STUCK),
   ofAdd(
     "two adds in one transaction take the same number",
-    "lastNumbers.set(folder.tail, number);",
-    "",
+    "(lastNumbers.get(folder.tail) ?? 0) + 1",
+    "(lastNumbers.get(folder.tail) ?? 0) + Number(!grown.has(folder.tail))",
     STUCK,
   ),
   ofAdd("once overlooks a result", "earlier?.kv || result", "earlier?.kv", /added twice|run twice/),

@@ -239,8 +239,8 @@ describe("raftkv config apply and show", () => {
     await must("config apply - --format yaml --into vault", "password:\n");
     await client.put("vault/password", "007123");
     expect(await must("config show vault --format yaml")).to.equal('password: "007123"\n');
-    await must("config apply - --format json --into typed", '{"a": "1"}');
-    expect((await client.json({ prefix: "typed/" }).page()).entries).to.deep.equal([["a", 1]]);
+    await must("config apply - --format json --into quoted-one", '{"a": "1"}');
+    expect((await client.json({ prefix: "quoted-one/" }).page()).entries).to.deep.equal([["a", 1]]);
   });
 
   it("prunes and shows no lease, time to live, stream or queue, however busy", async () => {

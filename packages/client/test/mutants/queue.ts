@@ -6,6 +6,7 @@ const ofAttempts = (file: string) => mutantsIn(`queue/${file}.ts`, "queue/attemp
 const ofSchedules = (file: string) => mutantsIn(`queue/${file}.ts`, "queue/schedules/schedules");
 const ofRuns = (file: string) => mutantsIn(`queue/${file}.ts`, "queue/runs");
 const ofKeys = (file: string) => mutantsIn(`queue/${file}.ts`, "queue/keyed");
+const ofItems = (file: string, tests: string) => mutantsIn(`queue/${file}.ts`, `queue/ordered/${tests}`);
 const ofWaits = mutantsIn("queue/waiting.ts", "queue/waiting");
 
 /** Errors in the controls of a queue. The simulator's table has those that need faults to show. */
@@ -41,6 +42,14 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   ofKeys("worker/held-key")("C35", "a deleted item commits", [
     "compare(folder.item(number)).modRevision.equals(kv?.modRevision ?? 0),",
     "",
+  ]),
+  ofItems("worker/held-key", "backlogs")("C35", "a key keeps its job in a pause", [
+    "compare(layout.paused).version.equals(0)",
+    "compare(layout.paused).version.lessThan(9)",
+  ]),
+  ofItems("worker/held-key", "adds")("C35", "an empty run passes over an item that has just come", [
+    "compare(folder.item(number))",
+    'compare(kv?.key ?? "none")',
   ]),
   ofKeys("worker/held-key")("F19", "a busy key gets no leeway in a full prefix", [".catch(unlessQuota)", ""]),
   ofKeys("worker/job-run")("C35", "a run without an item uses a permit", [" && !this.#job.isEmpty", ""]),

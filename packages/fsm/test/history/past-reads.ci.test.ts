@@ -60,7 +60,7 @@ describe("PastReads", () => {
     it("hides the keys of queues and locks only when it is folded", async () => {
       const log = await openLog();
       const lease = await log.grantLease();
-      const [lockKey, queueKey] = [`lock/${lease.toString(16)}`, "queues/mail/v1/job"];
+      const [lockKey, queueKey] = [`lock/${lease.toString(16)}`, "queues/mail/ordered/ann/1"];
       await log.apply(putWith(lockKey, "", { lease }));
       await log.apply(put(queueKey, ""));
       await log.apply(put("plain", ""));
