@@ -270,12 +270,8 @@ export class Attempt implements Stm {
 
   /** Returns the writes and their conditions. All reads came from one revision, so without writes nothing is checked. */
   changes(late: Attempt | null): Changes {
-    const attempts = late === null ? [this] : [this, late];
-    const operations = attempts.flatMap((one) => [
-      ...one.#writes.values(),
-      ...one.#appends,
-      ...one.#jobs.values(),
-    ]);
+    const operations = [...this.#writes.values(), ...this.#appends, ...this.#jobs.values()];
+    for (const operation of late?.changes(null).operations ?? []) operations.push(operation);
     return {
       compares: operations.length === 0 ? [] : this.#readConditions(),
       guards: late === null ? [] : late.#readConditions(),

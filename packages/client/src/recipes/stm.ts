@@ -197,7 +197,11 @@ class RetryLoop {
     const { prefix, requestTimeoutMs, turns } = this.#context;
     if (this.#turn !== null) turns.noteReads(prefix, attempt.reads);
     const givesWay = this.#isOutOfTurn(attempt) || this.#wouldOvertakeUrgent(attempt);
-    const commitWith: FinishedRun["commitWith"] = (send) => this.#commitWith(attempt, send);
+    // Without late writes there is nothing that could be outdated.
+    const commitWith = <Ending>(send: (changes: Changes) => Promise<Ending | "outdated">) =>
+      attempt.lateNames.size === 0
+        ? (send(attempt.changes(null)) as Promise<Ending>)
+        : this.#commitLate(attempt, send);
     if (this.#customCommit !== undefined)
       return this.#customCommit({
         attempt,
@@ -212,9 +216,7 @@ class RetryLoop {
   }
 
   /** Late writes have a turn of their own, which lasts only for the commit, and so never waits for another turn. */
-  async #commitWith<Ending>(attempt: Attempt, send: (changes: Changes) => Promise<Ending | "outdated">) {
-    // Without late writes there is nothing that could be outdated.
-    if (attempt.lateNames.size === 0) return send(attempt.changes(null)) as Promise<Ending>;
+  async #commitLate<Ending>(attempt: Attempt, send: (changes: Changes) => Promise<Ending | "outdated">) {
     const { turns } = this.#context;
     // A job's commit may wait for long, as for a full disk, and giving up would run its handler again.
     const waitMs =

@@ -117,11 +117,12 @@ export class HeldJob {
   finish({ changes, result }: Work): Promise<Ending> {
     const { operations } = changes;
     const { layout } = this.epoch.context;
-    const { data, id } = this.stored;
+    const { data, extras, id } = this.stored;
     const ownKeys = [this.#key];
     if (id !== null) ownKeys.push(layout.job + id);
     if (data.length === 0) ownKeys.push(layout.payload + this.id);
-    const resultWrites = this.resultWrites({ ...this.stored, id: this.id }, result);
+    const resultWrites =
+      extras === undefined ? [] : this.resultWrites({ ...this.stored, id: this.id }, result);
     if (operations.length === 0) return this.end([...ownKeys.map((key) => del(key)), ...resultWrites]);
     // The handler may have enqueued a successor with this job's id. Its check for a free id would fail, because
     // compares see the state before the transaction. Its writes are therefore applied without that check.

@@ -3,7 +3,6 @@ import type { KeyValue } from "../../model/key-value.js";
 import { compare, del, get, put } from "../../model/operations.js";
 import type { Operation } from "../../model/operations.js";
 import { found, parsed } from "../context.js";
-import { isEmpty } from "../extras.js";
 import { PermanentError } from "../failures.js";
 import { NO_DATA, isInline } from "../layout.js";
 import type { Entry, StoredJob } from "../layout.js";
@@ -64,12 +63,7 @@ export class HeldKey extends HeldJob {
   }
 
   override async readPayload(): Promise<Uint8Array | null> {
-    const data = super.hasPayload ? await super.readPayload() : this.stored.data;
-    if (data === null) return null;
-    // A plain job would pass for a key without items, and be dropped.
-    if (parsed(data) !== this.id)
-      throw new PermanentError("the job was added to an ordered queue without a key: use orderedQueue().add");
-    let front = (await this.#turn.reading) ?? (await this.#read(this.stored.extras?.item ?? 1));
+    let front = (await this.#turn.reading) ?? (await this.#begin());
     while (front !== null && front.number !== front.head + 1) front = await this.#read(front.head + 1);
     if (front === null) return null;
     this.#front = front;
@@ -79,7 +73,8 @@ export class HeldKey extends HeldJob {
   /** Keeping the job saves a claim and a successor, but the next item must not inherit failures or a trace. */
   override mayKeep(handlerMs: number): boolean {
     const { kv, number, tail } = this.#front;
-    const isFresh = this.stored.failed === 0 && isEmpty({ ...this.stored.extras, item: undefined });
+    const isFresh =
+      this.stored.failed === 0 && this.stored.extras?.trace === undefined && !this.stored.extras?.refusals;
     const isBrief = handlerMs < TURN.handlerMs && this.#turn.count + 1 < TURN.items;
     return isFresh && kv !== null && number < numberIn(tail) && this.epoch.mayKeep({ isBrief });
   }
@@ -122,6 +117,14 @@ export class HeldKey extends HeldJob {
       return "conflict";
     this.#keep(null);
     return "gone";
+  }
+
+  async #begin(): Promise<Front | null> {
+    const data = super.hasPayload ? await super.readPayload() : this.stored.data;
+    if (data === null) return null;
+    if (parsed(data) === this.id) return this.#read(this.stored.extras?.item ?? 1);
+    // A plain job would pass for a key without items, and be dropped.
+    throw new PermanentError("the job was added to an ordered queue without a key: use orderedQueue().add");
   }
 
   #keep(reading: Turn["reading"]): void {
