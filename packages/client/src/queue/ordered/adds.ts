@@ -89,6 +89,7 @@ async function writeItems(
     tx.put(folder.item(number), item.json);
     if (pointer === null) continue;
     pointers.add(pointer);
+    tx.put(folder.noted, "");
     const onceUntilMs = once && context.clock.shownMs + (keepMs ?? 0);
     const note = JSON.stringify({ id, key: folder.key, number, keepMs, onceUntilMs });
     for (const key of [folder.note(number), pointer]) tx.put(key, note);

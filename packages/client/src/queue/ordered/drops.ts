@@ -29,7 +29,7 @@ import {
 } from "./items.js";
 
 /** A step takes this many operations for the key, and up to `ofItem` for each item. */
-const OPERATIONS = { ofKey: 20, ofItem: 4 };
+const OPERATIONS = { ofKey: 24, ofItem: 4 };
 
 export interface DropStep {
   readonly step: Operation;
@@ -90,7 +90,7 @@ export async function dropStep(
   const writes: Operation[] = keys.map((one) => del(one));
   if (isWhole) {
     compares.push(isSame(folder.tail, tail));
-    writes.push(del(folder.head), del(folder.tail), ...jobDeletions(layout, key, name));
+    writes.push(del(folder.head), del(folder.noted), del(folder.tail), ...jobDeletions(layout, key, name));
   } else if (isLast)
     writes.push(
       del(layout.dead + key),

@@ -23,6 +23,8 @@ export class Folder {
   readonly tail: string;
   /** This key exists while an add that keeps losing the race for the tail asks the others to wait. */
   readonly next: string;
+  /** This key exists once an item has a note. Without it, a worker saves the reads of the notes. */
+  readonly noted: string;
 
   constructor({ folders }: Layout, key: string) {
     this.key = key;
@@ -31,6 +33,7 @@ export class Folder {
     this.head = `${this.prefix}head`;
     this.tail = `${this.prefix}tail`;
     this.next = `${this.prefix}next`;
+    this.noted = `${this.prefix}noted`;
   }
 
   item(number: number): string {
@@ -163,7 +166,7 @@ export function afterItems(
   const { writes } = jobWrites(context, keyJob(folder.key, retries, { item: number + 1 }));
   const goOn = [put(folder.head, String(number)), ...writes];
   if (hasMore) return goOn;
-  const keys = [folder.head, folder.tail, layout.job + folder.key, layout.payload + folder.key];
+  const keys = [folder.head, folder.noted, folder.tail, layout.job + folder.key, layout.payload + folder.key];
   const endOrGoOn = txn()
     .if(compare(folder.tail).modRevision.equals(tail?.modRevision ?? 0))
     .then(...keys.map((key) => del(key)))

@@ -6,7 +6,7 @@ import { found, parsed } from "../context.js";
 import { PermanentError } from "../failures.js";
 import { NO_DATA, isInline } from "../layout.js";
 import type { Entry, StoredJob } from "../layout.js";
-import { Folder, afterItems, idOf, itemKeys, itemOf, numberIn, readItem } from "../ordered/items.js";
+import { Folder, afterItems, idOf, itemKeys, itemOf, numberIn } from "../ordered/items.js";
 import type { Item } from "../ordered/items.js";
 import type { RunContext } from "./config.js";
 import { HeldJob } from "./held-job.js";
@@ -19,6 +19,8 @@ const TURN = { items: 8, handlerMs: 10 };
 interface Front extends Item {
   readonly head: number;
   readonly tail: KeyValue | null;
+  /** Whether any item up to that tail may have a note. */
+  readonly isNoted: boolean;
 }
 
 /** The number of items that have run before under the same claim, and the read of the next one. */
@@ -34,7 +36,7 @@ interface Turn {
 export class HeldKey extends HeldJob {
   readonly #folder = new Folder(this.epoch.context.layout, this.id);
   readonly #turn: Turn;
-  #front: Front = { number: 0, kv: null, note: null, head: 0, tail: null };
+  #front: Front = { number: 0, kv: null, note: null, head: 0, tail: null, isNoted: false };
   #next: HeldKey | null = null;
 
   constructor(epoch: RunContext, entry: Entry, stored: StoredJob, turn: Turn = { count: 0, reading: null }) {
@@ -100,10 +102,7 @@ export class HeldKey extends HeldJob {
     if (isToKeep) {
       const unpaused = { ...conditions, compares: [...compares, compare(layout.paused).version.equals(0)] };
       const keeping = this.end([...writes, put(folder.head, String(number))], unpaused).catch(unlessQuota);
-      const reading = readItem(context, folder, number + 1, { signal: this.epoch.signal }).then(
-        (item) => ({ ...item, head: number, tail }),
-        () => null,
-      );
+      const reading = this.#readNext().catch(() => null);
       const ending = await keeping;
       if (ending === "committed") this.#keep(reading);
       if (ending !== "conflict") return ending;
@@ -142,14 +141,25 @@ export class HeldKey extends HeldJob {
   /** Reads an item along with the counters that show whether it is the first. Resolves with null if the job is gone. */
   async #read(number: number): Promise<Front | null> {
     const folder = this.#folder;
-    const reads = [folder.head, folder.tail, folder.note(number)].map((key) => get(key));
+    const reads = [folder.head, folder.tail, folder.noted].map((key) => get(key));
     // The item is read alone, because it may be too large for a transaction's reply.
     const [results, kv] = await Promise.all([this.ifUnchanged(...reads), this.#get(folder.item(number))]);
     if (results === null) return null;
-    const [head, tail = null, note = null] = results.map(found);
-    // An item beyond the tail was added between the two reads, so its note was read too early.
-    const itsNote = kv !== null && number > numberIn(tail) ? await this.#get(folder.note(number)) : note;
-    return { ...itemOf(number, kv, itsNote), head: numberIn(head), tail };
+    const [head, tail = null, noted = null] = results.map(found);
+    // An item beyond the tail was added between the two reads.
+    const isNoted = noted !== null || number > numberIn(tail);
+    const note = isNoted && kv !== null ? await this.#get(folder.note(number)) : null;
+    return { ...itemOf(number, kv, note), head: numberIn(head), tail, isNoted };
+  }
+
+  /** Reads the item that will be the first once this one has ended. */
+  async #readNext(): Promise<Front> {
+    const { isNoted, number: head, tail } = this.#front;
+    const reads = [
+      this.#get(this.#folder.item(head + 1)),
+      isNoted ? this.#get(this.#folder.note(head + 1)) : null,
+    ] as const;
+    return { ...itemOf(head + 1, ...(await Promise.all(reads))), head, tail, isNoted };
   }
 
   #get(key: string): Promise<KeyValue<string> | null> {
