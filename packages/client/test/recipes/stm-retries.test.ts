@@ -72,7 +72,7 @@ describe("transact", () => {
     const { commit, start } = await setUp({ conflicts: 0 });
     const { signal } = new AbortController();
     await start(() => {}, { signal });
-    expect(commit.mock.calls[0]?.arguments[0]).to.include({ signal });
+    expect(commit.mock.calls[0]?.arguments[1]).to.include({ signal });
   });
 
   it("neither commits an update nor backs off if it was invited to run before its turn", async () => {
