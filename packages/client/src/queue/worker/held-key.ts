@@ -155,11 +155,11 @@ export class HeldKey extends HeldJob {
   /** Reads the item that will be the first once this one has ended. */
   async #readNext(): Promise<Front> {
     const { isNoted, number: head, tail } = this.#front;
-    const reads = [
+    const [kv, note] = await Promise.all([
       this.#get(this.#folder.item(head + 1)),
-      isNoted ? this.#get(this.#folder.note(head + 1)) : null,
-    ] as const;
-    return { ...itemOf(head + 1, ...(await Promise.all(reads))), head, tail, isNoted };
+      isNoted ? this.#get(this.#folder.note(head + 1)) : Promise.resolve(null),
+    ]);
+    return { ...itemOf(head + 1, kv, note), head, tail, isNoted };
   }
 
   #get(key: string): Promise<KeyValue<string> | null> {
