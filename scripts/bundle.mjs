@@ -48,6 +48,15 @@ const SERVER_URLS = keepModuleUrls(
   (id) => `new URL(${JSON.stringify(fromServerBundle(id))}, import.meta.url).href`,
 );
 
+/** Lets the bundler drop the calls for the simulator. The two words are equally long, so the source maps stay valid. */
+const withoutSimulator = {
+  name: "without-simulator",
+  transform: {
+    filter: { id: OUR_MODULE, code: "simulator?." },
+    handler: (code) => ({ code: code.replaceAll("simulator?.", "undefined?."), map: null }),
+  },
+};
+
 /** A module's imports run before its own code, so this one must stay a module to fail before LevelDB does. */
 const checkPlatformFirst = {
   name: "check-platform-first",
@@ -118,7 +127,7 @@ async function chunksOf(name, input, roots, plugins) {
     external: EXTERNAL,
     // This library's main file hides its imports in a UMD wrapper.
     resolve: { alias: { "jsonc-parser": "jsonc-parser/lib/esm/main.js" } },
-    plugins: [...plugins, COMMAND_URLS, deferLayoutLibraries],
+    plugins: [...plugins, withoutSimulator, COMMAND_URLS, deferLayoutLibraries],
     // An unused module of ours is dropped even if a package's index.js exports it. Only the roots are kept regardless.
     treeshake: {
       moduleSideEffects: (id) => (!OUR_MODULE.test(id) ? undefined : roots.includes(id)),
@@ -211,6 +220,7 @@ async function bundleForPrograms(folder, entries, options) {
   if (!existsSync(input[0])) return;
   const build = await rolldown({
     ...options,
+    plugins: [withoutSimulator, ...(options.plugins ?? [])],
     input,
     platform: "node",
     makeAbsoluteExternalsRelative: false,

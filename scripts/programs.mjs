@@ -1,13 +1,10 @@
-// The programs behind `npm run check NAME`, `npm run mutants NAME` and `npm run bench NAME`. This is the only list of them,
+// The programs behind `npm run check NAME` and `npm run bench NAME`. This is the only list of them,
 // and the workflow runs each of its checks every night.
 // A row is [rough minutes on two idle cores, what it shows, the program]. The program is the path of a compiled file, or a
 // function that takes the arguments and resolves with an exit code.
 
 const check = (path) => `tests/checks/dist/${path}.js`;
 const bench = (path) => `bench/dist/${path}.js`;
-/** A mutant is compiled against the declarations of its package. */
-const mutantsOf = (name) =>
-  Object.assign(async (args) => (await import("./mutants.mjs")).mutants(name, args), { types: "declared" });
 
 /** Wraps a check that installs raftkv, so that Ctrl-C still removes its temporary folders and stops its nodes. */
 function installing(path, name) {
@@ -52,21 +49,11 @@ export const PROGRAMS = {
     deploy: [15, "the deployment guides work under a real systemd, Docker and kubelets (needs root, debootstrap)", check("deploy/main")],
     "durable-streams": [5, "streams over HTTP pass the protocol's suite, and outlive kills, deployments and reloads", check("durable-streams/main")],
     histories: [3, "the state machine and the store agree with a model on random histories", "packages/fsm/dist-test/histories/main.js"],
-    controls: [15, "jepsen-lite notices nodes and clients that are broken on purpose", "tests/jepsen-lite/dist/run/controls/main.js"],
+    controls: [30, "the simulators, the checker and the power cuts catch classic bugs that are planted on purpose", check("controls/main")],
     readme: [3, "the commands in the README, Getting started and contrib/ work as printed", installing("./readme/check.mjs", "checkReadme")],
     packages: [15, "raftkv installs with npm, pnpm and yarn, and from git, and its client loads in test runners, bundlers, Bun and Deno", installing("./package/check.mjs", "checkPackages")],
     platforms: [6, "npm test passes on a bare machine with the newest Node.js, and on an imitated Mac", installing("./platforms/check.mjs", "checkPlatforms")],
     "node-versions": [5, "the tarball installs and runs on each supported Node.js", installing("./package/node-versions.mjs", "checkVersions")],
-  },
-  mutants: {
-    raft: [12, "the Raft core and the log, against the simulator and the tests", mutantsOf("raft")],
-    store: [7, "the store", mutantsOf("store")],
-    fsm: [2, "the state machine", mutantsOf("fsm")],
-    node: [2, "the node", mutantsOf("node")],
-    etcd: [2, "etcd's API and its HTTP/2 server", mutantsOf("etcd")],
-    client: [2, "the client library", mutantsOf("client")],
-    cli: [3, "embedNode, and the import from etcd", mutantsOf("cli")],
-    whole: [20, "the node, the state machine and the client, against random seeds of the whole-node simulator", "tests/sim/dist/mutants-main.js"],
   },
   bench: {
     compare: [55, "raftkv beside etcd and a bare echo server (the default)", bench("bench")],
@@ -88,18 +75,12 @@ export const PROGRAMS = {
   },
 };
 
-/** Returns the help text of `check`, `mutants` or `bench`. */
+/** Returns the help text of `check` or `bench`. */
 export function listing(group) {
   const rows = Object.entries(PROGRAMS[group]).map(
     ([name, [minutes, shows]]) => `  ${name.padEnd(16)}${`${minutes} min`.padStart(7)}  ${shows}`,
   );
   const usage = `usage: npm run ${group} NAME [-- OPTIONS]`;
-  const notes = ["Times are rough, for two idle cores. `-- --help` after a name lists its options."];
-  if (group === "mutants")
-    notes.push(
-      "`npm run mutants -- --fit` checks that every list still applies, and runs no test.",
-      "`npm run mutants -- --share 2/7` runs the second seventh of every list.",
-      "`npm run mutants -- --draw 150` tries mutants that a program draws; add `--help` for its options.",
-    );
-  return [usage, "", ...rows, "", ...notes].join("\n");
+  const note = "Times are rough, for two idle cores. `-- --help` after a name lists its options.";
+  return [usage, "", ...rows, "", note].join("\n");
 }

@@ -29,6 +29,7 @@ const TASKS = {
       args.includes("--whole") ? "tests/sim/dist/main.js" : "packages/raft/dist-test/sim/main.js",
       args,
     ),
+  mutants: "scripts/draw/main.mjs",
   jepsen: "tests/jepsen-lite/dist/jepsen.js",
   "power-loss": (args) =>
     args[0] === "disk"
@@ -74,7 +75,7 @@ async function buildAndRun(task, program, args) {
   return (await (typeof program === "string" ? compiled(program, args) : program(args))) || code;
 }
 
-/** Runs the check, mutant list or benchmark that the first argument names, or lists the names. */
+/** Runs the check or benchmark that the first argument names, or lists the names. */
 function runNamed(group, args) {
   const hasName = args.length > 0 && !args[0].startsWith("-");
   if (hasName && Object.hasOwn(PROGRAMS[group], args[0]))
@@ -82,19 +83,6 @@ function runNamed(group, args) {
   if (group === "bench" && !hasName) {
     if (args.includes("--help")) console.log(`${listing(group)}\n`);
     return runNamed(group, ["compare", ...args]);
-  }
-  if (group === "mutants" && args.join(" ") === "--fit")
-    return buildAndRun(group, async () => (await import("./mutants-fit.mjs")).fit(), []);
-  if (group === "mutants" && !hasName && args.some((flag) => /^--(?:draw|at|since)\b/.test(flag)))
-    return buildAndRun(group, "scripts/draw/main.mjs", args);
-  if (group === "mutants" && !hasName && args.some((flag) => /^--share\b/.test(flag))) {
-    const runList = (name, own) => runNamed(group, [name, ...own]);
-    const names = Object.keys(PROGRAMS.mutants);
-    return buildAndRun(
-      group,
-      async () => (await import("./mutants.mjs")).shareOfAll(names, runList, args),
-      [],
-    );
   }
   if (args.length === 0 || args[0] === "--help") {
     console.log(listing(group));

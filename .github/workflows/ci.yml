@@ -117,5 +117,4 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - run: chown -R root:root .
-      # The days of the week count from 1 to 7, so every mutant runs once a week.
-      - run: npm run mutants -- --share "$(date -u +%u)/7"
+      - run: npm run mutants -- --since "$(git rev-list -1 --before='1 day ago' HEAD)"

@@ -3,35 +3,27 @@ import { execFileSync } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { runMocha } from "../suite/mocha.mjs";
-import { probe, reprobe } from "./sites.mjs";
+import { probe } from "./sites.mjs";
 
 /** These folders are large, and hold nothing that gets a probe. */
 const LINKED = [".checkout/pnpm", ".checkout/released", "node_modules/.pnpm"];
-/** The simulator bundles the sources after it has patched them, and its patches quote their text. */
-const SIMULATOR = { file: "tests/kit/dist/sim/bundle.js", original: "return PER_PROCESS.includes(file)" };
+/** The simulator's bundle drops the import of the probe, so the module that loads that bundle gets one too. */
+const SIMULATOR = "tests/kit/src/sim/product.ts";
 
-/** Copies the built checkout to `top`, and puts probes into its compiled modules, its command and its simulator. */
+/** Copies the built checkout to `top`, puts probes into its sources, and builds it again. */
 export function makeCopy(root, top, sites) {
   const filter = (path) => ![".git", ...LINKED].includes(relative(root, path));
   cpSync(root, top, { recursive: true, verbatimSymlinks: true, filter });
   for (const path of LINKED) if (existsSync(join(root, path))) symlinkSync(join(root, path), join(top, path));
-  const change = (file, how) => writeFileSync(join(top, file), how(readFileSync(join(top, file), "utf8")));
-  const importOf = (name) => JSON.stringify(join(top, "scripts/draw", name));
-  const probed = {};
-  for (const file of new Set(sites.map((site) => site.file))) {
+  const imported = `import ${JSON.stringify(join(top, "scripts/draw/probe.mjs"))};`;
+  for (const file of new Set([...sites.map((site) => site.file), SIMULATOR])) {
     const firstId = sites.findIndex((site) => site.file === file);
-    const source = probe(file, readFileSync(join(top, file), "utf8"), (at) => firstId + at);
-    probed[file] = { firstId, changes: source.sites.map(({ change }) => change), code: source.code };
-    const compiled = file.replace("/src/", "/dist/").replace(/\.ts$/, ".js");
-    change(compiled, (code) => `import ${importOf("probe.mjs")};${reprobe(compiled, code, probed[file])}`);
+    const code = readFileSync(join(top, file), "utf8");
+    writeFileSync(
+      join(top, file),
+      imported + (firstId === -1 ? code : probe(file, code, (at) => firstId + at).code),
+    );
   }
-  writeFileSync(join(top, "probed.json"), JSON.stringify(probed));
-  change(SIMULATOR.file, (code) => {
-    if (!code.includes(SIMULATOR.original))
-      throw new Error(`${SIMULATOR.file} lacks "${SIMULATOR.original}"`);
-    const call = "code = probedSource(file, code, patches);";
-    return `import ${importOf("probe.mjs")};import { probedSource } from ${importOf("simulated.mjs")};${code.replace(SIMULATOR.original, `${call} $&`)}`;
-  });
   execFileSync(process.execPath, ["scripts/bundle.mjs"], { cwd: top });
 }
 

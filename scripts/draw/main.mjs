@@ -1,4 +1,4 @@
-// `npm run mutants -- --draw 150`
+// `npm run mutants`
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, realpathSync, rmSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
@@ -11,8 +11,8 @@ import { keyOf, survey } from "./survey.mjs";
 import { tryMutant, turnsOf } from "./trial.mjs";
 
 /** These tests run none of the mutated code, or need a real checkout. */
-const UNRELATED = /^(?:scripts|bench|packages\/checker|tests\/support)\//;
-/** Only `--since` draws from the code that these tests run. */
+const UNRELATED = /^(?:scripts|bench|tests\/checker|tests\/support)\//;
+/** The tests of these packages run only the code of these packages. */
 const BELOW_THE_NODE = /^packages\/(?:protocol|raft|store)\//;
 const HARMLESS = JSON.parse(readFileSync(new URL("harmless.json", import.meta.url), "utf8"));
 
@@ -73,8 +73,9 @@ async function run(options) {
   atExit(() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }));
   const copies = Array.from({ length: options.jobs }, (_, job) => join(folder, `${job}`));
   for (const top of copies) makeCopy(root, top, sites);
+  const hasLowMutant = chosen.some(({ file }) => BELOW_THE_NODE.test(file));
   const files = filesOf(["quick", "ci"]).filter(
-    (file) => !UNRELATED.test(file) && (options.since !== null || !BELOW_THE_NODE.test(file)),
+    (file) => !UNRELATED.test(file) && (hasLowMutant || !BELOW_THE_NODE.test(file)),
   );
   const path = options.survey ?? join(folder, "survey.json");
   const reach = await survey(files, { copies, keys: sites.map(keyOf), path, say });
@@ -98,7 +99,7 @@ async function run(options) {
 
 process.exitCode = await runProgram({
   name: "mutants",
-  about: `Draws small bugs from the files of client, fsm and node that cite a rule, or from changed lines.
+  about: `Draws small bugs from the source files that cite a rule, or from changed lines.
 Fails unless a test catches each, or scripts/draw/harmless.json says why it does no harm.`,
   options: OPTIONS,
   run,

@@ -23,7 +23,7 @@ function create() {
   const note = (value) => isNoting && appendNote(value);
   /** Notes that the mutant would have computed another value here. No other test can catch it. */
   const differs = (id) => {
-    if (!isNoting || id < 0 || noted.has(id)) return;
+    if (!isNoting || noted.has(id)) return;
     noted.add(id);
     note(id);
   };

@@ -12,14 +12,16 @@ import { CITED } from "../rule-names.mjs";
  * @property {string} change Such as `has: a < b → <=`. It is unique in its file, and does not depend on lines.
  */
 
-const PACKAGES = ["client", "fsm", "node"];
+const PACKAGES = ["client", "etcd", "fsm", "node", "raft", "store"];
 const MOVED = { "<": "<=", "<=": "<", ">": ">=", ">=": ">" };
 const SWAPPED = { some: "every", every: "some" };
 const LEAVES = /^(?:Return|Throw|Break|Continue)Statement$/;
 
-/** Recognizes the `if` statements that the simulator's patches add to the sources. */
-const isPatchedIn = ({ consequent, start }, code) =>
-  code.startsWith("if (lagMs > 0)", start) || code.startsWith("__simulator.mark", consequent.start);
+/** Recognizes the code that runs only in the simulator: its calls, and the waits for its lags. */
+const isForSimulator = (node, code) =>
+  /^simulator\?\.|^\w*[lL]ag !== undefined$/.test(
+    code.slice(node.start, Math.min(node.end, node.start + 40)),
+  );
 const isJunction = (node) => node.type === "LogicalExpression" && node.operator !== "??";
 
 /** Returns the constant that takes the place of `node` if it is a single condition, and otherwise null. */
@@ -41,10 +43,10 @@ export function probe(file, code, idOf = () => 0) {
     const text = `${owner}: ${code.slice(start, end).replaceAll(/\s+/g, " ")} → ${becomes}`;
     counts.set(text, (counts.get(text) ?? 0) + 1);
     const change = counts.get(text) === 1 ? text : `${text} (${counts.get(text)})`;
-    return idOf(sites.push({ file, line: code.slice(0, start).split("\n").length, change }) - 1, change);
+    return idOf(sites.push({ file, line: code.slice(0, start).split("\n").length, change }) - 1);
   };
   const visit = (node, parent, outer) => {
-    if (node.type === "IfStatement" && isPatchedIn(node, code)) return;
+    if (isForSimulator(node, code)) return;
     const isNamed = /^(?:MethodDefinition|FunctionDeclaration)$/.test(node.type);
     const owner = (isNamed ? (node.key ?? node.id).name : null) ?? outer;
     const { callee, left, operator, right } = node;
@@ -70,23 +72,13 @@ export function probe(file, code, idOf = () => 0) {
     for (const child of Object.values(node).flat()) if (child?.type !== undefined) visit(child, node, owner);
     if (closing !== "") edit(node.end, closing);
   };
-  visit(parseAst(code, { lang: file.endsWith(".ts") ? "ts" : "js" }), {}, "top");
+  visit(parseAst(code, { lang: "ts" }), {}, "top");
   let [text, done] = ["", 0];
   for (const { from, text: put, to } of edits.sort((one, other) => one.from - other.from)) {
     text += code.slice(done, from) + put;
     done = to;
   }
   return { sites, code: text + code.slice(done) };
-}
-
-/** Probes another form of a source file. Sites are matched by their order, or by their text if a patch has added some. */
-export function reprobe(file, text, { changes, firstId }) {
-  const { code, sites } = probe(file, text, (at) => firstId + at);
-  if (sites.length === changes.length) return code;
-  if (!file.endsWith(".ts"))
-    throw new Error(`${file} has ${sites.length} sites instead of ${changes.length}`);
-  return probe(file, text, (_, change) => (changes.includes(change) ? firstId + changes.indexOf(change) : -1))
-    .code;
 }
 
 /** @returns {Site[]} all sites in the source files that cite a rule. A site's number is its index. */
@@ -105,7 +97,7 @@ export function sitesOf(root) {
 
 /** Returns the sites of the product's files that have changed since `commit`. Those on changed lines have `isChanged`. */
 export function sitesSince(root, commit) {
-  const paths = ["packages/*/src/*.ts", ":!packages/checker", ":!packages/console"];
+  const paths = ["packages/*/src/*.ts", ":!packages/console"];
   const args = ["diff", "-U0", "-M", "--no-prefix", "--no-color", commit, "--", ...paths];
   const diff = execFileSync("git", args, { cwd: root, encoding: "utf8", maxBuffer: Infinity });
   return [...diff.matchAll(/^\+{3} (packages\/.+)\n((?:[-+@\\].*\n)+)/gm)].flatMap(([, file, hunks]) => {

@@ -6,6 +6,7 @@
 // - A command that reads more than single keys is first *loaded* from the store, and then *decided*. A `Decision` has
 //   the changes to keys, and a `conclude` function that updates the other state and returns the result.
 // - Those changes are *written ahead*: over several event-loop turns, but unseen by readers until the entry begins.
+import { simulator } from "@raftkv/base";
 import type { Txn } from "@raftkv/protocol/model";
 import { authorizeEntry, ownerOf, withheld, withoutForbidden } from "./auth/authorize-entry.js";
 import type { UsersView } from "./auth/users.js";
@@ -111,14 +112,16 @@ export class StateMachine {
     this.expiring = new ExpiringKeys(store);
     this.past = new PastReads(store, state);
     // A key with a TTL of its own keeps its expiry time in its lease field. Such a "due mark" names no lease.
-    store.attachGroup({
+    const group: Parameters<Store["attachGroup"]>[0] = {
       metadata: () => state.encode(sliceBytes),
       keysOfLease: (lease) => (isDueMark(lease) ? null : state.leases.keysOf(lease)),
       leaseKeys: (lease, change) => {
         if (!isDueMark(lease)) state.leases.keysChanged(lease, change);
         else if (change > 0) this.expiring.marked(lease);
       },
-    });
+    };
+    simulator?.ledger?.opened({ past: this.past, state, store }, group);
+    store.attachGroup(group);
   }
 
   get catalog(): Catalog {
@@ -275,6 +278,15 @@ export class StateMachine {
         prefixes.settle();
         if (reader.client !== 0 && batch.revision > revision)
           this.#state.authors.wrote(reader.client, batch.revision);
+        simulator?.ledger?.applied({
+          store: this.#store,
+          state: this.#state,
+          batch,
+          entry,
+          command,
+          denial,
+          result,
+        });
         results.push(result);
         answerBytes += resultBytes(result);
         if (answerBytes >= answerBytesMax) break;

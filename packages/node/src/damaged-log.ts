@@ -1,5 +1,6 @@
 // With --auto, a node whose log is damaged starts again as an empty node, which the leader then replaces (R32).
 import { join } from "node:path";
+import { simulator } from "@raftkv/base";
 import { LOG_FORMAT } from "@raftkv/fsm";
 import { nodeFileSystem } from "raft-ts";
 import { isLogDamage } from "./base/errors.js";
@@ -54,6 +55,7 @@ export async function retireDamagedServer(
   );
   const identity = identityOf(record, options, parts.logFormat ?? LOG_FORMAT);
   if (!(await othersHaveMajority(options, identity))) {
+    simulator?.mark("a damaged log stays, because too few other members run");
     damage.message +=
       "; the node moves its data aside once a majority of the voters runs without it: start them, and then this node. " +
       "If their data is lost too, run `raftkv recover` on a survivor, or restore a backup";
@@ -63,6 +65,7 @@ export async function retireDamagedServer(
     // Another process may have taken the lock while this one was asking the other members, and moved the files already.
     if (openRecordOf(options.dataDir).serverId !== record.serverId) return;
     beginMoveAside(options.dataDir);
+    simulator?.mark("a damaged log is moved aside");
     const aside = finishMoveAside(options);
     logger.error(
       { error: damage.message, aside },

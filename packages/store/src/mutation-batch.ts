@@ -1,4 +1,4 @@
-import { asBuffer } from "@raftkv/base";
+import { asBuffer, simulator, tunable } from "@raftkv/base";
 import type { PlacedPut } from "./memory/change-memory.js";
 import { invariant } from "./bytes/errors.js";
 import { changeOf } from "./record/key-value.js";
@@ -32,7 +32,7 @@ const NOTHING = Buffer.alloc(0);
  * If an entry wrote more than this many changes in advance (see `writeAhead`), `takeChanges` returns null. The change
  * listener then reads the changes from the store a few at a time, so that the event loop is not blocked (C5).
  */
-const NOTED_CHANGES_MAX = 4_096;
+const NOTED_CHANGES_MAX = tunable(4_096, [4]);
 
 /**
  * Applies log entries to the store. Each operation takes effect in memory immediately, so an entry sees the effects of
@@ -232,6 +232,7 @@ export class MutationBatch {
     // because the collector removes deletions separately.
     const superseded = versionBefore > 0 ? revisionBefore : 0;
     queue.change(last, position.revision, this.#sub, isPut ? superseded : UNNOTED);
+    simulator?.ledger?.changed(this, put, isPut, lease, versionBefore);
     this.#sub += 1;
     if (leaseBefore !== lease)
       this.#moveLease(last.bytes.subarray(last.keyFrom, last.headerFrom), leaseBefore, lease);

@@ -1,3 +1,4 @@
+import { tunable } from "@raftkv/base";
 import type { DatabaseOptions, OpenDatabase } from "./disk/database.js";
 import { StoreError } from "./bytes/errors.js";
 import type { StoreCorruptError, StoreFailedError } from "./bytes/errors.js";
@@ -42,16 +43,16 @@ const DEFAULTS: StoreOptions = {
   mode: "nosync",
   cacheBytes: 40 * MIB,
   headerBytesMax: 1024 * MIB,
-  unwrittenBytesMax: 2 * MIB,
-  memtableBytesMax: 64 * MIB,
-  inlineValueBytesMax: 64,
+  unwrittenBytesMax: tunable(2 * MIB, [512, 4_096]),
+  memtableBytesMax: tunable(64 * MIB, [2_048, 8_192], "the store's memtable"),
+  inlineValueBytesMax: tunable(64, [0, 8]),
   scanValueBytesMax: 1_024,
   scanStepsPerEntry: SCAN_STEPS_PER_ENTRY,
-  collectedPerStep: 32_768,
-  writeBufferBytes: 2 * MIB,
+  collectedPerStep: tunable(32_768, [2, 16]),
+  writeBufferBytes: tunable(2 * MIB, [512], "LevelDB's write buffer"),
   blockCacheBytes: 16 * MIB,
   blockBytes: 16 * 1024,
-  tableBytes: 2 * MIB,
+  tableBytes: tunable(2 * MIB, [64, 256]),
   compression: false,
   onFailure: () => undefined,
   onNotRemoved: () => undefined,

@@ -1,5 +1,5 @@
 import { nextTurn, performance } from "@raftkv/base/timers";
-import { prefixRange } from "@raftkv/base";
+import { prefixRange, simulator, tunable } from "@raftkv/base";
 import type { AttachedGroup } from "./attached-group.js";
 import { encodeCheckpoint } from "./checkpoint/checkpoint-file.js";
 import type { Checkpoint } from "./checkpoint/checkpoint-file.js";
@@ -35,7 +35,7 @@ import type { MetadataSlices } from "./checkpoint/metadata.js";
 import { SnapshotReader } from "./snapshot/snapshot-reader.js";
 
 /** The time that `writeAhead` may use per event-loop turn. Scans have a separate budget. */
-const WRITING_TURN_MS = 4;
+const WRITING_TURN_MS = tunable(4, [0]);
 const ALREADY_DURABLE: WhenDurable = () => Promise.resolve();
 
 /**
@@ -215,7 +215,9 @@ export class Store extends ReadableStore {
     batch.writeAhead();
     let beganMs = performance.now();
     while (changes.next().done !== true) {
-      if (performance.now() - beganMs < WRITING_TURN_MS) continue;
+      const lag = simulator?.lag("applying a change");
+      if (lag !== undefined) await lag;
+      else if (performance.now() - beganMs < WRITING_TURN_MS) continue;
       await nextTurn();
       if (this.#failure !== null) throw this.#failure;
       beganMs = performance.now();

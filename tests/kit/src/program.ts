@@ -1,4 +1,4 @@
-// The command-line frame of the checks, the benchmarks, the simulator and the mutant runners.
+// The command-line frame of the checks, the benchmarks, the simulators and the drawn mutants.
 import { closeEverything } from "./open-things.js";
 import { ProgramError, UsageError, flagOf, readOptions } from "./options.js";
 import type { Options, Values } from "./options.js";

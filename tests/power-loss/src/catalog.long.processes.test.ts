@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { LIGHT_NODES } from "@raftkv/kit/harness/light-nodes";
 import { connect } from "@raftkv/client";
@@ -10,17 +10,16 @@ import { Store } from "@raftkv/store";
 import { expect } from "chai";
 import { compileShim } from "./compile.js";
 import { PowerLossDisk } from "./disk.js";
-import { patchedEnv } from "@raftkv/kit/harness/patches";
-import type { Patch } from "@raftkv/kit/harness/patches";
 
-/** Makes a node create a marker file and hang as soon as the catalog bootstrap, which prepares its store, has resolved. */
-const STOP_BEHIND_BOOTSTRAP: Patch = {
-  url: new URL("group/replica/replica.js", import.meta.resolve("@raftkv/node")).href,
-  original: "await prepare(store);\n",
-  replacement: `await prepare(store);
-    (await import("node:fs")).writeFileSync(process.env.RAFTKV_TEST_MARK, "");
-    await new Promise(() => setInterval(() => undefined, 60_000));\n`,
-};
+/** Makes a node create a marker file and hang as soon as its first direct write, the catalog's bootstrap, has resolved. */
+const STOP_BEHIND_BOOTSTRAP = `import { writeFileSync } from "node:fs";
+  import { Store } from "${import.meta.resolve("@raftkv/store")}";
+  const { applyMutations } = Store.prototype;
+  Store.prototype.applyMutations = async function (...given) {
+    await applyMutations.apply(this, given);
+    writeFileSync(process.env.RAFTKV_TEST_MARK, "");
+    await new Promise(() => setInterval(() => undefined, 60_000));
+  };`;
 
 describe("the catalog, with the power cut right behind its bootstrap (S6)", () => {
   let root: string;
@@ -42,7 +41,8 @@ describe("the catalog, with the power cut right behind its bootstrap (S6)", () =
       // All three nodes share one disk, so that the creation of their data directories can be lost too.
       const disk = new PowerLossDisk(dir, shim);
       const mark = (name: string): string => `${dir}.${name}.reached`;
-      let patched = patchedEnv([STOP_BEHIND_BOOTSTRAP], `${dir}.patches`);
+      writeFileSync(`${dir}.mjs`, STOP_BEHIND_BOOTSTRAP);
+      let patched: NodeJS.ProcessEnv = { NODE_OPTIONS: `--import=${dir}.mjs`, RAFTKV_TEST_UNBUNDLED: "1" };
       const all = await planCluster({
         ...AS_DEPLOYED,
         nodes: 3,

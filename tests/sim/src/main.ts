@@ -1,14 +1,12 @@
 // `npm run sim -- --whole`
 import { availableParallelism } from "node:os";
-import { UsageError, commandOf, log, option, runProgram } from "@raftkv/kit";
-import type { Mutant, Values } from "@raftkv/kit";
+import { commandOf, log, option, runProgram } from "@raftkv/kit";
+import type { Values } from "@raftkv/kit";
 import { formatLine } from "@raftkv/kit/sim";
 import type { Bundle } from "@raftkv/kit/sim";
 import { UNSHARING, releasedClient } from "@raftkv/jepsen-lite/run/testbed/released";
 import { build, load } from "./build.js";
 import type { Outcome } from "./outcome.js";
-import { MARKS } from "./patches/marks/all.js";
-import { MUTANTS } from "./patches/mutants/all.js";
 import { runSeeds } from "./pool.js";
 
 /** A run of this many seeds fails if it misses a mark. */
@@ -32,32 +30,24 @@ const OPTIONS = {
   released: option.flag(
     "give the queue producers and workers of 0.13.0 too, and `sharing` a client of 0.10.0, built from git's history",
   ),
-  mutant: option.text("put in the bug whose description contains this text", null),
+  bail: option.flag("stop at the first seed that fails"),
   jobs: option.integer("threads", availableParallelism(), 1, 64),
 };
 
 type Options = Values<typeof OPTIONS>;
 
-function mutantOf({ mutant }: Options): Mutant | null {
-  if (mutant === null) return null;
-  const [found, ...more] = MUTANTS.filter(({ says }) => says.includes(mutant));
-  if (found === undefined || more.length > 0)
-    throw new UsageError(`--mutant "${mutant}" must match exactly one mutant`);
-  return found;
-}
-
 async function bundleOf(options: Options): Promise<Bundle> {
-  if (!options.released) return build(mutantOf(options));
-  return build(mutantOf(options), [], await releasedClient(), await releasedClient(UNSHARING));
+  if (!options.released) return build();
+  return build({ released: await releasedClient(), unsharing: await releasedClient(UNSHARING) });
 }
 
 function explain(
   { failure, plan, seed }: Outcome,
-  { faults, mutant, released, workloads }: Options,
+  { faults, released, workloads }: Options,
   isShort = false,
 ): void {
   if (isShort) return log(`seed ${seed} fails: ${failure?.split("\n")[0]?.slice(0, 200)}`);
-  const again = commandOf("sim", { whole: true, seed, workloads, faults, mutant, released, log: true });
+  const again = commandOf("sim", { whole: true, seed, workloads, faults, released, log: true });
   log(`seed ${seed} fails (${plan}): ${failure}\n  again: ${again}`);
 }
 
@@ -87,12 +77,14 @@ function reportUnjudged(verdicts: ReadonlyMap<string, readonly boolean[]>): bool
 async function runMany(options: Options): Promise<boolean> {
   const { faults, from, jobs, seconds, workloads } = options;
   const total = options.seeds ?? (seconds === null ? 100 : Infinity);
-  const reached = new Map(MARKS.map(({ name }) => [name, 0]));
   const verdicts = new Map<string, boolean[]>();
   const bundle = await bundleOf(options);
+  const reached = new Map(bundle.marks.map((name) => [name, 0]));
   const beganMs = performance.now();
   const tookSeconds = (): number => (performance.now() - beganMs) / 1000;
   const sum = { begun: 0, seeds: 0, failed: 0, virtualMs: 0, operations: 0 };
+  const isOver = (): boolean =>
+    sum.begun >= total || tookSeconds() >= (seconds ?? Infinity) || (options.bail && sum.failed > 0);
   const progress = setInterval(
     () => console.error(`${sum.seeds} seeds, ${sum.failed} failed`),
     PROGRESS_MS,
@@ -101,7 +93,7 @@ async function runMany(options: Options): Promise<boolean> {
     bundle,
     overrides: { faults, workloads },
     jobs,
-    next: () => (sum.begun < total && tookSeconds() < (seconds ?? Infinity) ? from + sum.begun++ : null),
+    next: () => (isOver() ? null : from + sum.begun++),
     onOutcome(outcome) {
       sum.seeds += 1;
       sum.virtualMs += outcome.virtualMs;
@@ -119,8 +111,7 @@ async function runMany(options: Options): Promise<boolean> {
     `${sum.operations} operations in ${Math.round(sum.virtualMs / 1000)} s of virtual time; each thread simulated ${speed.toFixed(0)} s per second`,
   );
   if (options.marks) for (const [name, count] of reached) log(`${String(count).padStart(7)}  ${name}`);
-  const isCoverageDue =
-    sum.seeds >= COVERAGE_SEEDS && options.mutant === null && faults.length + workloads.length === 0;
+  const isCoverageDue = sum.seeds >= COVERAGE_SEEDS && faults.length + workloads.length === 0;
   const missed = isCoverageDue ? [...reached].filter(([, count]) => count === 0) : [];
   for (const [name] of missed) log(`no seed has reached the mark "${name}"`);
   const isJudged = reportUnjudged(verdicts);

@@ -10,8 +10,6 @@ export interface Overrides {
    * members, so the faults begin early, and the operator takes every optional step instead of drawing some.
    */
   readonly isBrief?: boolean;
-  /** A seed passes without running if its `plan` has none of these words, of which `a+b` asks for both. Empty lets every seed run. */
-  readonly onlyWith?: readonly string[];
 }
 
 export interface Outcome {

@@ -5,25 +5,28 @@ import { createServer } from "node:net";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { temporaryDirectory, until } from "@raftkv/kit";
-import { patchedEnv } from "@raftkv/kit/harness/patches";
 import { expect } from "chai";
 import { chaos, example, fileOf, onlyOnLinux } from "../support/chaos.js";
 import { hasTerminals } from "../support/log-readers.js";
 import { RAFTKV } from "../support/process.js";
 
-const inStateMachine = (file: string): string => new URL(`../../../fsm/dist/${file}`, import.meta.url).href;
+const compiled = (path: string): string => new URL(`../../../${path}`, import.meta.url).href;
 
-/** With this patch, every node acts like one that has restarted and has not yet replayed the cluster's first entries. */
-const RECORDS_NO_CLIENT = {
-  url: inStateMachine("history/past-reads.js"),
-  original: "this.#state.authors.refOf(label)",
-  replacement: "0",
-};
+/** Makes every node act like one that has restarted and has not yet replayed the cluster's first entries. */
+const RECORDS_NO_CLIENT = `import { PastReads } from "${compiled("fsm/dist/history/past-reads.js")}";
+  PastReads.prototype.clientOf = () => 0;`;
+const DROPS_WRITE = `import { MutationBatch } from "${compiled("store/dist/mutation-batch.js")}";
+  const { putPlaced } = MutationBatch.prototype;
+  let calls = 0;
+  MutationBatch.prototype.putPlaced = function (...given) {
+    return (calls += 1) === 20 ? 1 : putPlaced.apply(this, given);
+  };`;
 
-/** Returns the command's environment. The nodes do not inherit NODE_OPTIONS, so a hook patches them as they are spawned. */
-function withPatchedNodes(patches: Parameters<typeof patchedEnv>[0]): Record<string, string> {
+/** Returns the command's environment. The nodes do not inherit NODE_OPTIONS, so a hook sets it as they are spawned. */
+function withNodesThatFirstRun(code: string): Record<string, string> {
   const folder = temporaryDirectory();
-  const patched = patchedEnv(patches, join(folder, "patches.json"));
+  writeFileSync(join(folder, "first.mjs"), code);
+  const patched = { NODE_OPTIONS: `--import=${join(folder, "first.mjs")}`, RAFTKV_TEST_UNBUNDLED: "1" };
   writeFileSync(
     join(folder, "hook.cjs"),
     `const processes = require("node:child_process"), { spawn } = processes;
@@ -68,11 +71,8 @@ describe("raftkv chaos", () => {
     });
 
   it("blames the cluster and keeps the logs if the nodes drop an acknowledged write @long", async () => {
-    const original = "batch.putPlaced(placed, 0)";
-    const replacement = `(globalThis.calls = (globalThis.calls ?? 0) + 1) === 20 ? 1 : ${original}`;
-    const dropsWrite = { url: inStateMachine("state-machine.js"), original, replacement };
-    for (const patches of [[dropsWrite], [dropsWrite, RECORDS_NO_CLIENT]]) {
-      const run = chaos([], withPatchedNodes(patches));
+    for (const code of [DROPS_WRITE, DROPS_WRITE + RECORDS_NO_CLIENT]) {
+      const run = chaos([], withNodesThatFirstRun(code));
       await run.ends(1, /^FAIL: the cluster failed: a write was lost/m);
       expect(run.files().join()).to.include("n1.log");
     }
@@ -81,7 +81,7 @@ describe("raftkv chaos", () => {
   it("gives no verdict if the program puts a key of the load, and the history names no client @long", () =>
     chaos(
       script('while :; do "$@" kv put raftkv-chaos/0 x; sleep 1; done'),
-      withPatchedNodes([RECORDS_NO_CLIENT]),
+      withNodesThatFirstRun(RECORDS_NO_CLIENT),
     ).ends(3, /^INCOMPLETE: the program wrote keys/m));
 
   it("fails a program that retries without a condition, and passes its mended form", async () => {

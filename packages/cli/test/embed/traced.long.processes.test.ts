@@ -1,4 +1,3 @@
-// This test has a file of its own because mutants run the others in a copy, whose links a tracer cannot follow.
 import { execFile } from "node:child_process";
 import { cpSync, rmSync } from "node:fs";
 import { join, relative } from "node:path";

@@ -10,7 +10,6 @@ import { expect } from "chai";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { startCluster } from "@raftkv/kit/cluster";
 import { PATIENCE_MS, closeWithTest, standIn } from "@raftkv/kit";
-import { patchedEnv } from "@raftkv/kit/harness/patches";
 import { Guard, processRow, tableFromPs } from "@raftkv/launcher";
 import { PATIENTLY } from "../support/captured.js";
 import { runHolding } from "../../dist/lock/run-holding.js";
@@ -362,15 +361,22 @@ describe("raftkv lock and what its command starts", () => {
 
   it("kill -9 in the instant of the command's start: the guard stops the work (C24)", async function () {
     skipUnless(this, process.platform === "linux", "there is no /proc");
-    const patch = {
-      url: new URL("../../../launcher/dist/child/child.js", import.meta.url).href,
-      original: "const identity = {",
-      replacement:
-        'console.log("work=" + child.pid); process.kill(process.pid, "SIGKILL"); const identity = {',
-    };
-    const env = { ...patchedEnv([patch], join(nodes.dir, "patches.json")), RAFTKV_TEST_UNBUNDLED: "1" };
-    const variables = Object.entries(env).map((pair) => pair.join("="));
-    const run = start(["env", ...variables, ...wrapper("lock", name), "sleep", "300"], {});
+    const hook = join(nodes.dir, "dies-at-spawn.cjs");
+    writeFileSync(
+      hook,
+      `const processes = require("node:child_process"), { spawn } = processes;
+      processes.spawn = (file, args, options) => {
+        const child = spawn(file, args, options);
+        if (![file, ...args].includes("sleep")) return child;
+        console.log("work=" + child.pid);
+        process.kill(process.pid, "SIGKILL");
+      };
+      require("node:module").syncBuiltinESMExports();`,
+    );
+    const run = start(
+      ["env", `NODE_OPTIONS=--require=${hook}`, ...wrapper("lock", name), "sleep", "300"],
+      {},
+    );
     const work = await run.pid("work");
     await run.until("the work ends", () => !isRunning(work));
     expect(await run.ended()).to.equal("SIGKILL");

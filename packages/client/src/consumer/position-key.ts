@@ -1,3 +1,4 @@
+import { simulator } from "@raftkv/base";
 import { RaftKvError } from "@raftkv/protocol";
 import type { StreamInfo, StreamInfoReply, StreamSeek } from "@raftkv/protocol";
 import { delay } from "@raftkv/base/timers";
@@ -197,6 +198,7 @@ export class PositionKey {
    * stream is a new one. Without that proof the records may have been handled before, so a warning is emitted.
    */
   #restart(stream: StreamInfo, stored: StoredPosition, timestampMs: number): Position {
+    simulator?.mark("a consumer finds a new stream");
     if (!isLater(timestampMs, stored)) {
       const why = `it does not recognise the record before its position ${stored.next}`;
       this.#warn(`a consumer restarts at the first record of ${this.#source().shownName}: ${why}`);

@@ -1,7 +1,7 @@
 // The procedure that `undo` (one revision), `undelete` (deletions) and `revert` (all changes of a period) share. The
 // cluster gives each selected key a verdict: "restore" if the change can be taken back, "done" if the key is already in
 // the wanted state, or else the reason to skip the key.
-import { QUEUE_KEY } from "@raftkv/base";
+import { QUEUE_KEY, tunable } from "@raftkv/base";
 import { byteString } from "@raftkv/protocol";
 import type {
   CheckedChange,
@@ -17,7 +17,7 @@ import { asBuffer } from "../base/key-value-forms.js";
 import { KEYS_SHOWN } from "./history.js";
 
 /** One command reverts at most this many changes, and restores values of at most this size. */
-const STEP_CHANGES_MAX = 1_000;
+const STEP_CHANGES_MAX = tunable(1_000, [1, 3]);
 const STEP_VALUE_BYTES_MAX = 4 * 1024 * 1024;
 const STEP_KEY_BYTES_MAX = 256 * 1024;
 /** Matches the temporary keys of `raftkv bench`, which nobody wants back. */

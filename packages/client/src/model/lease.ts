@@ -1,3 +1,4 @@
+import { simulator } from "@raftkv/base";
 import { RaftKvError } from "@raftkv/protocol";
 import { clearTimeout, performance, setImmediate, setTimeout } from "@raftkv/base/timers";
 import type { Timer } from "@raftkv/base/timers";
@@ -254,6 +255,7 @@ export class Lease {
     const quota =
       this.#failure?.code === "QUOTA_EXCEEDED" ? this.#failure : this.#keeper.dispatcher.hedge?.refusal;
     const why = quota ? `; a connection for its renewal was refused: ${quota.message}` : "";
+    simulator?.mark("a lease is lost for lack of a renewal");
     const message = `lease ${this.id} was not kept alive within its ${this.ttlMs} ms${why}`;
     this.lose(
       new RaftKvError("LEASE_NOT_FOUND", message + renewals.hint, {

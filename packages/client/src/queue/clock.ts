@@ -1,4 +1,5 @@
 import { randomBytes } from "node:crypto";
+import { tunable } from "@raftkv/base";
 import { RaftKvError } from "@raftkv/protocol";
 import { delay, performance } from "@raftkv/base/timers";
 import type { RequestOptions } from "../options/options.js";
@@ -7,14 +8,14 @@ import { waitWithin } from "../requests/wait-within.js";
 import { entryName } from "./layout.js";
 
 /** A reading is one sample of the cluster's time. It counts as fresh for this long. */
-const FRESH_MS = 30_000;
+const FRESH_MS = tunable(30_000, [1_000]);
 /** A slow reply gives an inexact reading, which is therefore replaced soon. */
 const SLOW = { replyMs: 100, freshMs: 1_000 };
 /** The fraction by which this machine's monotonic clock is assumed to drift at most. */
 const DRIFT = 1e-4;
 /** The monotonic clock stops while a machine is suspended, which shows as a jump of the wall clock. */
 const JUMP_MS = 1_000;
-const TRIM_EVERY = 64;
+const TRIM_EVERY = tunable(64, [2]);
 const RETRY = { times: 100, pauseMs: 50 };
 
 interface TimeStream {

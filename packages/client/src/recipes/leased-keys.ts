@@ -1,4 +1,5 @@
 // Locks, elections and registrations all keep a key on a lease.
+import { simulator } from "@raftkv/base";
 import { RaftKvError } from "@raftkv/protocol";
 import type { Lease, LeaseOptions } from "../model/lease.js";
 import type { RequestOptions } from "../options/options.js";
@@ -22,6 +23,7 @@ export async function liveLease(
     // Stop the old Lease object, or a late keep-alive reply would make it go on renewing forever.
     previous.stop();
     try {
+      simulator?.mark("a waiter for a lock takes up its old lease");
       return await client.attachLease(previous.id, options);
     } catch (error) {
       if (!isLeaseGone(error)) throw error;

@@ -1,14 +1,15 @@
 // Reads the entries of a lock's or an election's line in pages, for the search of waiting-line.ts. The keys under the
 // line's prefix may also be the user's data, so the scanner remembers a revision before which there is only data.
+import { tunable } from "@raftkv/base";
 import { mustWaitBehind, toContender } from "./holders.js";
 import type { RecipeClient } from "./recipe-client.js";
 import type { RangeOptions } from "../kv/range-query.js";
 import type { KeyValue } from "../model/key-value.js";
 
 /** A scan begins with a small page, and reads larger ones until it has found enough. */
-const PAGE_KEYS = { firstMax: 16, factor: 8, max: 16_384 };
+const PAGE_KEYS = { firstMax: tunable(16, [1, 2]), factor: 8, max: 16_384 };
 /** A client remembers up to `LINES_MAX` lines whose prefix holds at least `DATA_KEYS_MIN` other keys. */
-const DATA_KEYS_MIN = 32;
+const DATA_KEYS_MIN = tunable(32, [0, 1]);
 const LINES_MAX = 1_000;
 /**
  * Maps such a line's prefix to a revision at which a search has seen no older entry. Later scans skip the keys that

@@ -1,10 +1,11 @@
+import { tunable } from "@raftkv/base";
 import { Slots } from "../requests/slots.js";
 
 /**
  * A waiter's first read makes the node pass over all who have joined since. Only this many of a client's waiters join
  * a line at a time, so that a burst does not cost the square of its size.
  */
-const JOINING_AT_ONCE = 8;
+const JOINING_AT_ONCE = tunable(8, [1, 2]);
 
 const byClient = new WeakMap<object, Map<string, LocalWaiters>>();
 

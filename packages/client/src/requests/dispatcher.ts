@@ -1,3 +1,4 @@
+import { simulator } from "@raftkv/base";
 import { Op, ProtocolError, RaftKvError } from "@raftkv/protocol";
 import type { ByNumber, ErrorReply, Reply } from "@raftkv/protocol";
 import { performance } from "@raftkv/base/timers";
@@ -194,6 +195,7 @@ export class Dispatcher implements SessionTransport {
     connection.inFlight.clear();
     for (const request of requests) {
       request.connection = null;
+      simulator?.mark("a write without a session loses its connection", !request.isRepeatable);
       if (request.isRepeatable) this.#resend(request);
       else this.#fail(request, unknownOutcome(`the connection to ${connection.address} broke`, error));
     }
@@ -207,6 +209,7 @@ export class Dispatcher implements SessionTransport {
     for (const request of inFlightOn(connection).values()) {
       if (!request.isRepeatable) continue;
       removeInFlight(connection, request);
+      simulator?.mark("a write moves from a former leader", request.call.isWrite);
       // A read gets a new id, because the retry may go to the same node, which would then answer it twice. With the old
       // id, a resent watch could accept the reply to its first attempt, assume the wrong start revision, and miss
       // events (F6).
@@ -286,6 +289,7 @@ export class Dispatcher implements SessionTransport {
         this.#queue.add(request);
         break;
       case "new session":
+        simulator?.mark("a write moves to a new session");
         leaveSession(request);
         this.#queue.add(request);
         break;
@@ -323,6 +327,10 @@ export class Dispatcher implements SessionTransport {
    */
   #afterLogin(request: PendingRequest, failure: RaftKvError | null): void {
     if (request.ended) return;
+    simulator?.mark(
+      "a login fails under a write whose reply was lost",
+      failure !== null && request.hasLostReply,
+    );
     const delayMs = afterLoginMs(request.refusals);
     if (failure !== null)
       this.#fail(request, request.hasLostReply ? unknownOutcome("the login ended", failure) : failure);
@@ -343,6 +351,7 @@ export class Dispatcher implements SessionTransport {
     } else if (after === null || after.ended) {
       this.#queue.add(request);
     } else {
+      simulator?.mark("a batch waits for its predecessor");
       after.waiter = request;
     }
   }

@@ -1,3 +1,4 @@
+import { simulator } from "@raftkv/base";
 import { RaftKvError } from "@raftkv/protocol";
 import type { LeaseRevokeReply, LeaseGrantReply, LeaseKeepAliveReply, Limits } from "@raftkv/protocol";
 import { clearInterval, setImmediate, setInterval, setTimeout } from "@raftkv/base/timers";
@@ -56,6 +57,7 @@ export class LeaseKeeper {
     const tookMs = this.clock.now() - sentAt;
     const untilLostMs = granted.ttlMs * (1 - marginPercent / 100);
     if (tookMs < (untilLostMs * 2) / 3) return this.#startRenewing(granted, options.onLost);
+    simulator?.mark("a lease is renewed because its grant was slow");
     // The grant was so slow, perhaps because of an election, that the lease will soon count as lost. `attach` renews
     // the lease before returning it.
     const leftMs = Math.max(1, Math.ceil(timeoutMs - tookMs));

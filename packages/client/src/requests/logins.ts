@@ -1,3 +1,4 @@
+import { simulator } from "@raftkv/base";
 import { Op, ProtocolError, RaftKvError, loginRequest } from "@raftkv/protocol";
 import type { LoginProof, LoginReply } from "@raftkv/protocol";
 import { performance } from "@raftkv/base/timers";
@@ -222,6 +223,7 @@ export class Logins {
       // Schedule a retry in case this renewal fails. Receiving a new ticket cancels the retry.
       this.#renewIn(retryMs, retryMs);
       const connection = this.#owner.anyConnection();
+      simulator?.mark("a client renews its ticket");
       if (connection !== null) void this.logIn(connection, { isRenewal: true });
     });
   }

@@ -1,3 +1,4 @@
+import { simulator } from "@raftkv/base";
 import type { ErrorReply } from "@raftkv/protocol";
 import { backoffMs, wantedWaitMs } from "../base/backoff.js";
 import type { PendingRequest } from "./pending-request.js";
@@ -58,6 +59,7 @@ export function afterRefusal(reply: ErrorReply, state: RetryState): RetryDecisio
       return { kind: state.inChain ? "behind" : "give up" };
     case "SESSION_EXPIRED":
       if (!isWrite || !inSession) return { kind: "give up" };
+      simulator?.mark("a session expires under a write whose reply was lost", state.hasLostReply);
       if (state.hasLostReply) return { kind: "unknown" };
       // An appender's batch (`inChain`) fails instead of moving to a new session, where it would lose its ordering.
       return { kind: state.inChain ? "give up" : "new session" };

@@ -1,3 +1,4 @@
+import { simulator } from "@raftkv/base";
 import { RaftKvError } from "@raftkv/protocol";
 import type { SessionOpenReply } from "@raftkv/protocol";
 import { clearInterval, performance, setInterval } from "@raftkv/base/timers";
@@ -51,6 +52,7 @@ export class SessionKeeper {
     if (this.#opening !== null) return;
     const startedAt = performance.now();
     const sessionToConfirm = this.#current;
+    simulator?.mark("a client asks whether its session still exists", sessionToConfirm !== null);
     this.#opening = this.#transport.start(
       sessionToConfirm === null ? sessionOpenCall(this.#ttlMs) : sessionKeepAliveCall(),
       sessionToConfirm,

@@ -1,3 +1,4 @@
+import { simulator } from "@raftkv/base";
 import { RaftKvError } from "@raftkv/protocol";
 import type { LeaderHint } from "@raftkv/protocol";
 import { clearTimeout, performance, setTimeout } from "@raftkv/base/timers";
@@ -176,6 +177,7 @@ export class ConnectionPool {
     const nextDial = this.relays.next(hint, leader, this.all);
     if (nextDial === null) return Number.POSITIVE_INFINITY;
     if (nextDial.at > now) return nextDial.at;
+    simulator?.mark("a client that knows of no leader asks a balancer for a relay", hint === null);
     this.relays.dialed(nextDial, now);
     this.#dial(nextDial.address, nextDial.isRelayed);
     return Number.POSITIVE_INFINITY;
@@ -230,6 +232,10 @@ export class ConnectionPool {
       if (mayReplaceRelay) continue;
       if (connection.inFlight.size > 0 || this.#pendingHandshakes.has(connection)) continue;
       this.#remove(connection);
+      simulator?.mark(
+        "a relayed client goes direct",
+        connection.isRelayed && connection.isOpen && !leader.isRelayed,
+      );
       this.#owner.left(connection);
       void connection.close();
     }

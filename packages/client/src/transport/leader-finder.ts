@@ -1,3 +1,4 @@
+import { simulator } from "@raftkv/base";
 import { RaftKvError } from "@raftkv/protocol";
 import type {
   EndpointReport,
@@ -177,6 +178,7 @@ export class LeaderFinder implements ConnectionPoolOwner {
     }
     this.#adoptHint(welcome.leader, connection);
     if (connection.isRelayed && welcome.nodeName !== this.#leader?.name) {
+      simulator?.mark("a relay ends at a node that does not lead");
       connection.fail(new RaftKvError("UNAVAILABLE", `node ${welcome.nodeName} is not the leader`));
       return;
     }
@@ -208,6 +210,10 @@ export class LeaderFinder implements ConnectionPoolOwner {
 
   down(connection: Connection, error: RaftKvError): void {
     this.#pool.lost(connection, error);
+    simulator?.mark(
+      "a relay breaks under a write",
+      connection.isRelayed && connection.inFlight.values().some(({ call }) => call.isWrite),
+    );
     this.#forgetLeaderIfUnreachable(connection);
     this.#owner.lost(connection, error);
     this.otherClusters.report();

@@ -1,3 +1,4 @@
+import { simulator } from "@raftkv/base";
 import { RaftKvError } from "@raftkv/protocol";
 import type { Refusal, WatchEvents } from "@raftkv/protocol";
 import { clearInterval, clearTimeout, setInterval, setTimeout } from "@raftkv/base/timers";
@@ -187,6 +188,7 @@ export class WatchSet implements WatchRegistry {
     watch.feed.add(events);
     if (!watch.feed.isFull) return;
     this.#unregister(watch);
+    simulator?.mark("a watch pauses for a slow reader");
     watch.isPaused = true;
   }
 
@@ -236,6 +238,7 @@ export class WatchSet implements WatchRegistry {
     if (outages.onDisconnected === null || (isInner && watch.refusal !== null))
       watch.outageWarning.failed(error);
     const delayMs = wantedWaitMs(error) ?? backoffMs(watch.failures, BACKOFF_MS);
+    simulator?.mark("a watch's registration is retried");
     watch.failures += 1;
     watch.timer = setTimeout(() => {
       watch.timer = null;

@@ -1,5 +1,5 @@
 import type { HeldRevision, KeyValue, RangeList, RangeQuery } from "@raftkv/store";
-import { singleKey } from "@raftkv/base";
+import { singleKey, tunable } from "@raftkv/base";
 import type { KeyRange } from "@raftkv/protocol";
 import type { Caller } from "../api/caller.js";
 
@@ -7,7 +7,7 @@ import type { Caller } from "../api/caller.js";
 const ENTRY_BYTES = 256;
 /** This many lookups on disk take a few milliseconds (C5). */
 const GETS_MAX = 256;
-const PAGE_KEYS = 4_096;
+const PAGE_KEYS = tunable(4_096, [1, 3]);
 export const PAGE_BYTES = 1024 * 1024;
 
 export type ScanQuery = Omit<RangeQuery, "range" | "revision" | "maxBytes" | "isWanted">;

@@ -1,6 +1,7 @@
 // A response is built from "pieces": encoded parts of a `RangeResponse`, which protobuf merges when they are joined. A
 // `RangeScan` pins the revision that is read, and a `RangeAnswer` accounts for the pieces' memory. Both must be
 // released. `rangeOf` returns null for an empty range, and `hasBounds` tells whether a request filters by revision.
+import { simulator } from "@raftkv/base";
 import type { NodeOptions } from "@raftkv/node";
 import { answerMemoryBytes } from "@raftkv/node";
 import type { KeyRange } from "@raftkv/protocol";
@@ -183,6 +184,7 @@ class RangeCounts {
   readonly #counts = new Map<string, number>();
 
   get(range: KeyRange, revision: number): number | null {
+    simulator?.mark("a range's count comes from the page before", this.#counts.has(nameOf(range, revision)));
     return this.#counts.get(nameOf(range, revision)) ?? null;
   }
 

@@ -1,3 +1,4 @@
+import { simulator, tunable } from "@raftkv/base";
 import type { WatchEvent, WatchSink, WatchGroup, RequestRefusal } from "@raftkv/node";
 import { queueMicrotask } from "@raftkv/base/timers";
 import { COMPACTED, REQUEST_TOO_LARGE, statusOf } from "../wire/errors.js";
@@ -17,11 +18,11 @@ import type { Measured, WatchFilter } from "./long-revision.js";
 const NO_WATCH = -1;
 const FIRST_KEY = Uint8Array.of(0);
 /** Like etcd, we send one response per revision, unless `tell` delivers more than this many events at once. */
-const SPLIT_EVENTS_MAX = 64;
+const SPLIT_EVENTS_MAX = tunable(64, [1, 4]);
 /** Historical events are sent in batches of about this many. etcd uses a similar batch size. */
-const HISTORY_EVENTS = 1_000;
+const HISTORY_EVENTS = tunable(1_000, [1, 8]);
 /** A watch holds at most this much of an incomplete revision. It reads a longer one twice (see `LongRevision`). */
-const REVISION_BYTES_MAX = 1024 * 1024;
+const REVISION_BYTES_MAX = tunable(1024 * 1024, [1, 100]);
 /** Progress requests beyond this many are dropped. Clients tolerate that, because etcd also drops some. */
 const PROGRESS_REQUESTS_MAX = 64;
 /** A stream remembers this many compacted watches, because many clients never cancel them (C7). */
@@ -254,6 +255,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     // A stream without watches has no progress to report, so its requests are dropped.
     if (this.#byId.size === 0) wanted.length = 0;
     const revision = wanted.length === 0 ? null : this.#watches.syncedRevision();
+    simulator?.mark("a progress request waits for a watch's history", revision === null && wanted.length > 0);
     if (revision === null) return wanted.length === 0;
     while (revision >= (wanted[0] ?? Infinity)) {
       wanted.shift();
@@ -485,6 +487,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
       return;
     }
     const fragments = fragmentsOf(held, member.node.options.etcdRequestBytes);
+    simulator?.mark("a watch response is sent in fragments", fragments.length > 1);
     for (const [at, events] of fragments.entries())
       this.#send({ header, watch_id: id, events, fragment: at < fragments.length - 1 });
   }

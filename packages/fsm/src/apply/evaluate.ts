@@ -1,5 +1,5 @@
 import type { KeyRange, TxnDelete, TxnIncrement, TxnPut } from "@raftkv/protocol/model";
-import { singleKey } from "@raftkv/base";
+import { simulator, singleKey } from "@raftkv/base";
 import { withOneAllKeys } from "../auth/all-keys.js";
 import type { UsersChange } from "../auth/users-change.js";
 import { PERMISSIONS_FORMAT } from "../command/log-format.js";
@@ -158,6 +158,7 @@ function expireKeys(keys: readonly Uint8Array[], { batch, state }: EntryContext)
   let deleted = 0;
   const isDue = (lease: number): boolean => isDueMark(lease) && lease <= dueMark(state.elapsedMs);
   for (const key of keys) if (batch.delete(key, isDue)) deleted += 1;
+  simulator?.mark("a key is put again before its expiry is applied", deleted < keys.length);
   return { kind: "upkeep", deleted };
 }
 

@@ -2,7 +2,7 @@
 // asynchronously. `decide` then evaluates the command from the loaded data.
 
 import type { Compare, KeyRange, Txn, TxnAppend, TxnDelete, TxnGet, TxnOp } from "@raftkv/protocol/model";
-import { isSingleKey, rangesIntersect, singleKey } from "@raftkv/base";
+import { isSingleKey, rangesIntersect, simulator, singleKey, tunable } from "@raftkv/base";
 import { nameOf } from "../bytes/bytes.js";
 import { compareHolds } from "./compare.js";
 import { LARGE_DELETE_FACTOR } from "../command/command.js";
@@ -25,10 +25,10 @@ import { ENTRY_BYTES, entryBytes } from "../command/result-codec.js";
 import type { FoundKeys } from "./txn-view.js";
 
 /** A range compare reads from the store in pages of at most this many keys and bytes. */
-const COMPARE_PAGE_KEYS = 1000;
+const COMPARE_PAGE_KEYS = tunable(1000, [1, 4]);
 const COMPARE_PAGE_BYTES = 1024 * 1024;
 /** How many expired leases load their keys in parallel. Loading must be quick, since it blocks later entries. */
-const LEASES_AT_ONCE = 32;
+const LEASES_AT_ONCE = tunable(32, [1, 2]);
 
 /** Commands that may read more than single keys. */
 export type LoadedCommand = Extract<
@@ -241,6 +241,10 @@ class Loader implements Loaded {
       for (const [at, lease] of group.entries()) {
         const keys = loaded[at] ?? [];
         count += keys.length;
+        simulator?.mark(
+          "leases expire in several entries",
+          count > leaseExpiryKeysMax && this.leases.size > 0,
+        );
         if (count > leaseExpiryKeysMax && this.leases.size > 0) return;
         this.leases.set(lease, keys);
       }
@@ -283,6 +287,7 @@ class Loader implements Loaded {
         this.refusal = refused("TOO_LARGE", { rangeDeleteKeysMax });
         return false;
       }
+      simulator?.mark("a range is compared in several pages");
       range = { start: singleKey(last.key).end ?? last.key, end: range.end };
     }
   }
@@ -322,6 +327,7 @@ class Loader implements Loaded {
   async #loadRange(op: TxnDelete | TxnGet): Promise<void> {
     const { rangeDeleteKeysMax } = this.#state.settings;
     const isStale = this.#writtenRanges.some((range) => rangesIntersect(range, op.range));
+    simulator?.mark("a transaction reads a range that it has written", isStale);
     if (isStale) this.stale.add(op);
     if (op.kind === "get" && !isStale) {
       await this.#loadGet(op, this.#current);

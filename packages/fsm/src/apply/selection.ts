@@ -1,13 +1,13 @@
 // Filters, sorts and limits the results of a get in a transaction.
 import type { GetExtra, KeyRange, SortTarget, TxnGet } from "@raftkv/protocol/model";
 import type { HeldRevision, KeyValue, RangeQuery, RangeResult } from "@raftkv/store";
-import { compareBytes, singleKey } from "@raftkv/base";
+import { compareBytes, singleKey, tunable } from "@raftkv/base";
 import { entriesBytes } from "../command/result-codec.js";
 import { NO_VALUE } from "./txn-view.js";
 
 export type Found = Omit<RangeResult, "revision">;
 
-const PAGE = { limit: 1000, maxBytes: 1024 * 1024 };
+const PAGE = { limit: tunable(1000, [2]), maxBytes: 1024 * 1024 };
 
 const ASCENDING: Readonly<Record<SortTarget, (a: KeyValue, b: KeyValue) => number>> = {
   key: (a, b) => compareBytes(a.key, b.key),

@@ -1,5 +1,5 @@
 import type { KeyRange, TxnPut } from "@raftkv/protocol/model";
-import { compareBytes, rangeContains } from "@raftkv/base";
+import { compareBytes, rangeContains, simulator, tunable } from "@raftkv/base";
 import { nameOf } from "../bytes/bytes.js";
 import type { PlannedWrite } from "../quotas/prefix-quotas.js";
 import { isDueMark } from "../state/lease-numbers.js";
@@ -10,7 +10,7 @@ export type FoundKeys = Omit<RangeList, "revision">;
 
 export const NO_VALUE = new Uint8Array();
 /** A deleted range with more keys than this is recorded as a range instead of key by key. */
-const NOTED_KEYS_MAX = 1_000;
+const NOTED_KEYS_MAX = tunable(1_000, [0, 3]);
 
 /** The keys before a transaction, read from a write batch or from a held revision. */
 export type KeysBefore = Pick<MutationBatch, "revision" | "get" | "peek">;
@@ -115,6 +115,7 @@ export class TxnView {
       for (const key of keys.keys()) this.delete(key);
       return;
     }
+    simulator?.mark("a transaction empties a long range");
     this.#emptiedRanges.push({ range, keys });
     this.#writeLog.push({ keys });
   }

@@ -1,4 +1,5 @@
 // Authorizes an entry against the users and roles that exist when the entry is applied (A2).
+import { simulator } from "@raftkv/base";
 import type { TxnOp } from "@raftkv/protocol/model";
 import type { Command } from "../command/command.js";
 import type { CommandReader } from "../command/command-codec.js";
@@ -61,6 +62,7 @@ function mayUseSession(reader: CommandReader, state: MachineState): boolean {
   const session = state.sessions.find(reader.session);
   if (session === null) return true;
   const requester = ownerOf(reader, state);
+  simulator?.mark("a session is refused to another user", session.owner !== 0 && session.owner !== requester);
   if (session.owner !== 0) return session.owner === requester;
   const { results } = session;
   return requester === MEMBER_USER || results.end <= Math.max(reader.answeredBelow, results.answeredBelow);
@@ -100,6 +102,7 @@ export function withoutForbidden(
  */
 export function withheld(firstResult: CommandResult, denial: Refused, revision: number): CommandResult {
   if (firstResult.kind === "refused") return denial;
+  simulator?.mark("a retry's result is withheld after a revocation");
   return { kind: "notKept", revision: "revision" in firstResult ? firstResult.revision : revision };
 }
 

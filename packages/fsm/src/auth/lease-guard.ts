@@ -1,3 +1,4 @@
+import { simulator } from "@raftkv/base";
 import type { Store } from "@raftkv/store";
 import type { Leases } from "../state/leases.js";
 import type { Rights } from "./rights.js";
@@ -46,6 +47,7 @@ export class LeaseGuard {
   attaching(lease: number, key: Uint8Array): void {
     const passed = this.#passed.get(lease);
     const mayWrite = (rights: Rights): boolean => rights.writable.has(key);
+    simulator?.mark("a new key takes a lease from a user", passed?.every(mayWrite) === false);
     if (passed !== undefined && !passed.every(mayWrite)) this.#passed.set(lease, passed.filter(mayWrite));
   }
 

@@ -1,12 +1,12 @@
 import type { HistoryQuery, KeyRange } from "@raftkv/protocol/model";
 import type { Past, Version } from "@raftkv/store";
-import { isSingleKey } from "@raftkv/base";
+import { isSingleKey, tunable } from "@raftkv/base";
 import type { QueryBookmarks } from "./bookmarks.js";
 
 /** A summary names this many of its revision's keys. */
 const KEYS_SHOWN = 10;
 /** A page ends after it has visited this many versions, even within a key. */
-const PAGE_VERSIONS = 20_000;
+const PAGE_VERSIONS = tunable(20_000, [3, 50]);
 
 /** The summary of one revision's changes within the queried range. */
 export interface Tally {

@@ -7,6 +7,7 @@
 // - An undelete (no `runs`) takes back each key's last deletion in the span from `fromRevision` to `toRevision`.
 // - A revert (with `runs`) takes back each key's last run in that span.
 // In every query, a `toRevision` of 0 means the current revision.
+import { tunable } from "@raftkv/base";
 import type {
   CheckedChange,
   HistoryPage,
@@ -34,11 +35,11 @@ import type { Viewer } from "./stamps.js";
 import { judge } from "./undo.js";
 
 /** A page of an undo's check ends at this many changes, or at this size of their keys and values. */
-const CHECKED_CHANGES_MAX = 2_000;
+const CHECKED_CHANGES_MAX = tunable(2_000, [1, 3]);
 const CHECKED_KEY_BYTES_MAX = 512 * 1024;
 const CHECKED_VALUE_BYTES_MAX = 16 * 1024 * 1024;
 /** It also ends, even within a key, after this many steps back. Comparing values costs further steps by their size. */
-const VISITED_CHANGES_MAX = 20_000;
+const VISITED_CHANGES_MAX = tunable(20_000, [3, 20]);
 const VALUE_BYTES_PER_STEP = 4_096;
 
 /** After these verdicts, a revert has taken back the whole run. */

@@ -1,3 +1,5 @@
+import { tunable } from "@raftkv/base";
+
 /** An item with a deadline in log time. `dueMs` may increase at any time. After a decrease, call `add` again. */
 export interface Due {
   readonly id: number;
@@ -6,7 +8,7 @@ export interface Due {
 }
 
 /** The heap is rebuilt only if it holds at least this many removed items. */
-const REMOVED_MIN = 64;
+const REMOVED_MIN = tunable(64, [2]);
 
 interface HeapNode {
   /** The value of `item.dueMs` when the node was last positioned. The deadline may have been postponed since. */

@@ -1,3 +1,4 @@
+import { simulator, tunable } from "@raftkv/base";
 import { written } from "../bytes/byte-writer.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
 
@@ -7,7 +8,7 @@ interface Item {
 }
 
 /** The minimum size of each slice but the last. Encoding this much takes a millisecond or two (C5). */
-export const SLICE_BYTES = 32 * 1024;
+export const SLICE_BYTES = tunable(32 * 1024, [1, 64]);
 
 /**
  * A copy-on-write snapshot of a collection, encoded slice by slice while the collection keeps changing. An item that is
@@ -31,6 +32,8 @@ export class ItemsSample<One extends Item> {
     const last = this.#items.at(-1);
     if (next === undefined || last === undefined || item.serial < next.serial || item.serial > last.serial)
       return;
+    simulator?.mark("a stream changes during a checkpoint", "head" in item);
+    simulator?.mark("a lease changes during a checkpoint", "keys" in item);
     if (!this.#encodedEarly.has(item.serial)) this.#encodedEarly.set(item.serial, this.#encode(item));
   }
 

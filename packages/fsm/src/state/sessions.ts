@@ -1,3 +1,4 @@
+import { simulator } from "@raftkv/base";
 import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
 import type { Envelope } from "../command/command.js";
@@ -97,6 +98,7 @@ export class Sessions {
     const answeredBelow = Math.max(results.answeredBelow, envelope.answeredBelow);
     if (number < answeredBelow) return refused("OUTCOME_UNKNOWN", { number, answeredBelow });
     const recordedResult = results.get(number);
+    simulator?.mark("a retry gets the stored result", recordedResult !== null);
     if (recordedResult !== null) return recordedResult;
     if (number - answeredBelow >= settings.sessionResultsMax) {
       return refused("OVERLOADED", { sessionResultsMax: settings.sessionResultsMax });

@@ -1,4 +1,5 @@
 // Only a stream's own commands may write its keys, so that the stream has no gaps and no foreign data (F8).
+import { simulator } from "@raftkv/base";
 import type { MutationBatch, PlacedPut, Store } from "@raftkv/store";
 import { KEY_TAIL_BYTES, chunkKey, hasChunkShape, streamRange } from "./chunk.js";
 import type { MachineState } from "../state/machine-state.js";
@@ -61,12 +62,14 @@ export async function isOccupied(
   store: Pick<Store, "isBlank" | "range">,
   state: MachineState,
 ): Promise<boolean> {
+  simulator?.mark("the name of a long stream is reused", state.streams.vacated.has(name));
   if (state.streams.vacated.has(name)) return false;
   if (await store.isBlank(streamRange(name))) {
     state.streams.foundBlank.add(name);
     return false;
   }
   const found = await store.range({ range: streamRange(name), limit: 1, keysOnly: true, isForEntry: true });
+  simulator?.mark("ordinary keys keep a stream from being created", found.entries.length > 0);
   return found.entries.length > 0;
 }
 
@@ -74,6 +77,7 @@ export async function isOccupied(
 export async function lookAhead(stream: Stream, store: Store): Promise<void> {
   const { name, next } = stream;
   stream.isBlankAhead = await store.isBlank({ ...streamRange(name), start: chunkKey(name, next) });
+  simulator?.mark("a recreated stream outgrows its tombstones", stream.isBlankAhead);
   stream.appendsUntilLook = APPENDS_PER_LOOK;
 }
 

@@ -1,6 +1,7 @@
 // Stream changes other than appends. Each is planned while no other entry is applied, then takes effect atomically. A
 // stream's records are stored in chunks, one key per append. One entry deletes only a limited number of chunks, and the
 // leader proposes `streamUpkeep` entries to delete the rest.
+import { simulator, tunable } from "@raftkv/base";
 import type { StreamChange } from "@raftkv/protocol/model";
 import type { Store } from "@raftkv/store";
 import { chunkKey, seqOf, streamRange } from "./chunk.js";
@@ -17,9 +18,9 @@ import type { Stream } from "./stream.js";
 import type { Streams } from "./streams.js";
 
 /** Deleting a stream removes at most this many chunks at once. The name stays reserved until all chunks are gone. */
-const DELETE_CHUNKS_MAX = 10_000;
+const DELETE_CHUNKS_MAX = tunable(10_000, [1, 3]);
 /** The most chunks that a trim or upkeep removes at once. The limit is low because later entries have to wait. */
-const TRIM_CHUNKS_MAX = 1_000;
+const TRIM_CHUNKS_MAX = tunable(1_000, [1, 3], "trimmed chunks per entry");
 
 type ChangeCommand = Extract<Command, { readonly kind: "streamChange" }>;
 export type StreamCommand = ChangeCommand | StreamUpkeep;
@@ -72,6 +73,8 @@ async function planUpkeep(
   if (stream === null) return { keys: [], conclude: () => ({ kind: "upkeep", deleted: 0 }) };
   // If the settings have changed since the leader computed `seq`, trimming to 0 hides no further record.
   const target = { seq: version === stream.version ? seq : 0, nowMs, deletes: stream.isAbandoned(nowMs) };
+  simulator?.mark("an abandoned stream is deleted", target.deletes);
+  simulator?.mark("a stream's limits change under a trim", version !== stream.version);
   const { keys, execute } = await planTrim(stream, target, TRIM_CHUNKS_MAX, store);
   const conclude = (): CommandResult => {
     execute(streams);
@@ -90,6 +93,7 @@ async function refuseCreateOrFence(
   state: MachineState,
 ): Promise<Refused | null> {
   if (stream === null) return creationRefusal(name, await isOccupied(name, store, state), 0, state);
+  simulator?.mark("a stream is created while it is deleted", stream.isDeleting);
   if (stream.isDeleting) return refusedFor("STREAM_DELETING", name);
   return change.kind === "create" && change.ifExists === "refuse" ? refusedFor("STREAM_EXISTS", name) : null;
 }
@@ -144,6 +148,8 @@ async function planTrim(
     stream.swept += keys.length;
     const last = keys.at(-1);
     if (last !== undefined) stream.sweptSeq = seqOf(last) + 1;
+    simulator?.mark("a trim takes several entries", stream.chunksWaiting > 0);
+    simulator?.mark("a stream is deleted in several entries", stream.isDeleting);
     if (deletes) stream.isDeleting = true;
     if (stream.isDeleting && stream.chunksWaiting === 0) streams.remove(stream);
   };

@@ -1,3 +1,4 @@
+import { tunable } from "@raftkv/base";
 import type { StreamInfo, StreamSettings } from "@raftkv/protocol/model";
 import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
@@ -10,7 +11,7 @@ import {
 } from "../command/stream-codec.js";
 
 /** Refreshing `Stream.isBlankAhead` is expensive, so it is done only once per this many appends. */
-export const APPENDS_PER_LOOK = 1_024;
+export const APPENDS_PER_LOOK = tunable(1_024, [1, 4]);
 
 /**
  * A stream's metadata. The records themselves are stored in chunks, one key per append, and the metadata changes

@@ -1,7 +1,8 @@
+import { tunable } from "@raftkv/base";
 import { nameOf } from "../bytes/bytes.js";
 
 /** A stream with fewer chunks than this is not remembered, since scanning its tombstones takes only milliseconds. */
-const LONG_CHUNKS = 1_000;
+const LONG_CHUNKS = tunable(1_000, [1]);
 const NAMES_MAX = 4_096;
 
 /**

@@ -1,3 +1,4 @@
+import { simulator } from "@raftkv/base";
 import type { TxnOp } from "@raftkv/protocol/model";
 import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
@@ -66,6 +67,8 @@ export class Calendar {
       this.#setBackMs -= returnedMs;
     }
     if (this.#state !== "forfeited") this.skippedMs += Math.max(0, gapMs - CLOCK_TOLERANCE_MS);
+    simulator?.mark("a gap in log time is counted", this.#state === "lapsed" && gapMs > CLOCK_TOLERANCE_MS);
+    simulator?.mark("a gap in log time is ignored", this.#state === "forfeited");
     this.originMs = originMs;
     this.#state = "current";
   }

@@ -1,4 +1,5 @@
 import type { Socket } from "node:net";
+import { simulator } from "@raftkv/base";
 import type { AuthChange, LoginResult } from "@raftkv/protocol";
 import type { ClientOrigin } from "@raftkv/protocol/peer";
 import { MEMBER_USER } from "@raftkv/fsm";
@@ -116,6 +117,7 @@ export class Authority implements Authenticator {
 
   ofTicket(base: Login, ticket: string): Login | null | Promise<Login | null> {
     const check = (): Login | null => this.#verifyTicket(base, ticket);
+    simulator?.mark("a ticket is newer than the node's users", this.isAhead(ticket));
     return this.isAhead(ticket) || !this.#hasEverCaughtUp ? this.catchUp().then(check) : check();
   }
 
@@ -216,6 +218,7 @@ export class Authority implements Authenticator {
     return new Promise((resolve) => {
       const finish = (isConfirmed: boolean, isLate = false): void => {
         if (fromMs > this.#lastCatchUp.fromMs) this.#lastCatchUp = { fromMs, isConfirmed };
+        simulator?.mark("a node cannot catch up before it denies", isLate);
         this.#hasEverCaughtUp ||= isConfirmed;
         resolve(isLate ? BEHIND : null);
       };

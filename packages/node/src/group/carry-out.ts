@@ -1,3 +1,4 @@
+import { simulator } from "@raftkv/base";
 import type { Ready } from "raft-ts";
 import { rejected } from "../base/refusals.js";
 import type { Logger } from "../log-lines/logger.js";
@@ -26,11 +27,23 @@ export function carryOut(ready: Ready<LogProposal>, parts: GroupParts, logger: L
     entryBodies.encode(appended, duties.stampMs());
     pendingWrites.add(appended);
   }
+  simulator?.mark(
+    "a snapshot replaces a follower's log",
+    ready.snapshots.some((task) => task.kind === "install" && task.withData),
+  );
+  simulator?.mark(
+    "a snapshot without data replaces a witness's log",
+    ready.snapshots.some((task) => task.kind === "install" && !task.withData),
+  );
   // The write may remove entries that are being applied, so `prepare` first suspends the applier if a snapshot is to be
   // installed. The tasks start after the write, because an installation must wait until that write is durable (S10).
   const startSnapshotTasks = snapshotTasks.prepare(ready.snapshots);
   if (ready.write !== null) logWrites.write(ready.write);
   startSnapshotTasks(logWrites.lastSeq);
+  simulator?.mark(
+    "a witness leads and hands over",
+    data === null && ready.sendNow.some(({ kind }) => kind === "timeoutNow"),
+  );
   outgoing.send(ready.sendNow);
   // The core's InstallSnapshot only announces a snapshot. The data is streamed separately, and a witness has none.
   data?.snapshots.announced(ready.sendNow);

@@ -1,3 +1,4 @@
+import { simulator } from "@raftkv/base";
 import type { PeerMessage } from "@raftkv/protocol/peer";
 import { logIndex } from "raft-ts";
 import type { Message } from "raft-ts";
@@ -18,6 +19,10 @@ export function incoming(
   // Drop a snapshot of the wrong kind. A witness's snapshot has no data, and would wipe a data member's store (R24).
   if (received.kind === "installSnapshot") return received.withData === hasData ? received : null;
   if (received.kind !== "appendRequest") return received;
+  simulator?.mark(
+    "a full disk makes a follower drop entries",
+    space.entryBytesMax <= 0 && needsSpace(received.entries),
+  );
   if (space.entryBytesMax <= 0 && needsSpace(received.entries)) return null;
   const taken = entriesWithin(received.entries, space.entryBytesMax);
   space.spend(taken.length);

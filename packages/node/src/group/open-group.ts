@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { simulator } from "@raftkv/base";
 import { NewerFormatError } from "@raftkv/fsm";
 import type { StoreFailedError } from "@raftkv/store";
 import { Raft, groupId, logIndex } from "raft-ts";
@@ -62,6 +63,10 @@ export async function openGroup(host: GroupHost): Promise<OpenedGroup> {
     // with a long timeout.
     if (restart.hardState.currentTerm > 0 && skipped === coreOptions.electionTimeoutTicks - 1)
       raft.step({ kind: "restarted" });
+    simulator?.mark(
+      "a joining node shortens its first election timeout",
+      record.start === "join" && restart.hardState.currentTerm === 0,
+    );
     const group = new Group(host, {
       raft,
       pace: paceOf(options, coreOptions),

@@ -1,5 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
+import { simulator } from "@raftkv/base";
 import type { LeaderHint } from "@raftkv/protocol";
 import type { ClientOrigin } from "@raftkv/protocol/peer";
 import { WORDING } from "@raftkv/protocol";
@@ -66,6 +67,10 @@ export class Relays {
 
   /** Refuses the clients that still wait for the former leader, which may never answer, so that they ask again. */
   leaderChanged(): void {
+    simulator?.mark(
+      "the leader changes before it answers a relay",
+      (this.#dialQueues.get(TO_LEADER)?.size ?? 0) > 0,
+    );
     for (const relay of this.#dialQueues.get(TO_LEADER) ?? []) relay.refuse();
   }
 

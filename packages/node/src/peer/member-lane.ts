@@ -1,3 +1,4 @@
+import { simulator } from "@raftkv/base";
 import type { PackedFrame } from "@raftkv/protocol";
 import type { PeerAcceptance, PeerIdentity } from "@raftkv/protocol/peer";
 import type { Presence } from "./judge.js";
@@ -104,6 +105,7 @@ export class MemberLane {
   }
 
   send(frame: PackedFrame): boolean {
+    simulator?.runs.sent();
     return this.#serving?.send(frame) ?? false;
   }
 

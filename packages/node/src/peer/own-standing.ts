@@ -5,6 +5,7 @@
 // - A "clone" was told that it is one, and dials nobody.
 // - A "calledClone" is a clone that a member has dialled. It asks all members whether it may be the member again.
 import { randomBytes } from "node:crypto";
+import { simulator } from "@raftkv/base";
 import { cloneAdvice, forgetClone, readClone, saveClone } from "../data-dir/records/clone-file.js";
 import { StaleDiskError } from "../data-dir/stale-disk.js";
 import { RecoveredError, saveRecovered } from "../data-dir/records/recovered-file.js";
@@ -76,6 +77,7 @@ export class OwnStanding {
     const staysClone = before !== "member" && this.#role !== "member";
     if (staysClone) return;
     logger.warn(this.whyClone ?? `the members now count this ${options.name}, so it is no longer a copy`);
+    simulator?.runs.copyChanged(this.whyClone !== null);
     onCloneChanged?.();
     try {
       if (this.#role === "member") forgetClone(options.dataDir);

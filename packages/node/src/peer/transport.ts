@@ -1,6 +1,7 @@
 // Carries Raft's frames, and small reports in pings, between this node and the other members. It keeps a `Link` of
 // outgoing connections to each member, one per kind of traffic, or *lane*: control (heartbeats and votes), bulk (entries),
 // snapshot, and forward (clients' requests). `PeerAcceptor` takes theirs, and `PeerAdmission` decides whose messages count.
+import { simulator } from "@raftkv/base";
 import { serverId } from "raft-ts";
 import type { ServerId } from "raft-ts";
 import { LANES, decodeDataMessage, decodePeerFrame } from "@raftkv/protocol/peer";
@@ -81,6 +82,7 @@ export class PeerTransport {
     this.#nonMembers = new NonMemberProbe(this.#greeting, (...node) =>
       this.#admission.standing.reportOtherCluster(...node),
     );
+    simulator?.runs.started(formation.record.serverId, this.whyClone !== null);
     this.#acceptor = new PeerAcceptor({
       listen: options.listenPeer,
       certificates: this.certificates,
@@ -333,6 +335,7 @@ export class PeerTransport {
 
   #received(peer: PeerHello, bytes: Buffer): void {
     const { formation, onDataMessage, onFrame } = this.#options;
+    simulator?.runs.heard(peer, this.#links.get(peer.name)?.lanes.control.presence);
     const from = serverId(peer.serverId);
     if (peer.lane === "snapshot") onDataMessage(from, decodeDataMessage(bytes));
     else if (this.#admission.hearsRaftFrom(peer))

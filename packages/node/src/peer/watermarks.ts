@@ -1,9 +1,10 @@
+import { tunable } from "@raftkv/base";
 import type { LogFloor, PeerIdentity } from "@raftkv/protocol/peer";
 import type { RaftStatus } from "raft-ts";
 import { readWatermarks, saveWatermarks } from "../data-dir/records/watermarks-file.js";
 
 /** The interval for saving raised watermarks. They are also saved when a member disconnects or this node stops. */
-const SAVE_MS = 30_000;
+const SAVE_MS = tunable(30_000, [1_000]);
 
 /** The protocol and the file `floors.json` call a watermark a floor, and keep that name for earlier releases. */
 export type Watermark = LogFloor;

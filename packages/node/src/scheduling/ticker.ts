@@ -1,3 +1,4 @@
+import { simulator } from "@raftkv/base";
 import { clearTimeout, performance, setTimeout } from "@raftkv/base/timers";
 import type { Timer } from "@raftkv/base/timers";
 
@@ -34,6 +35,7 @@ export class TickClock {
     if (nowMs < this.#nextTickMs) return 0;
     const dueTicks = 1 + Math.floor((nowMs - this.#nextTickMs) / this.#tickMs);
     this.#nextTickMs += dueTicks * this.#tickMs;
+    simulator?.mark("a stalled process drops the ticks that it missed", dueTicks > this.ticksMax);
     return Math.min(dueTicks, plannedTicks + Math.ceil(LATE_MS / this.#tickMs), this.ticksMax);
   }
 }
@@ -80,6 +82,7 @@ export class Ticker {
    */
   wake(): void {
     if (this.#plannedTicks === 1) return;
+    simulator?.mark("a sleeping ticker is woken");
     this.#clock.take(performance.now());
     this.#sleep(1);
   }

@@ -2,8 +2,9 @@
 // defaults are scaled down instead, so that a few megabytes do what gigabytes would. All times are virtual.
 import { until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
-import type { Patch, SimulatedCluster } from "@raftkv/kit/sim";
+import type { Tuning, SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
+import { TAKES_RECORDS } from "../../dist/group/snapshot/wire.js";
 import { findingLine, findingsOf } from "../../dist/service/findings.js";
 import { allVote, probe, restartEmpty } from "../support/auto-cluster.js";
 import { linesLike } from "../support/simulated-backup.js";
@@ -17,27 +18,17 @@ const LINK_BYTES_PER_MS = 2_000;
 /** A start, new connections and an election take at most this long together. */
 const OVERHEAD_MS = 2_500;
 
-const byDefault = (knob: string, value: number): Patch => ({
-  file: "packages/node/src/settings/numeric/table.ts",
-  original: `  ${knob}: {\n    default:`,
-  replacement: `  ${knob}: {\n    default: ${value}, unscaled:`,
-});
-const SCALED_DOWN = [
-  byDefault("checkpointBytes", 64 * KIB),
-  byDefault("logKeepBytes", 128 * KIB),
-  byDefault("logKeepActiveBytes", 2_048 * KIB),
-  byDefault("logKeepSnapshotBytes", 2_048 * KIB),
-  byDefault("snapshotBytesPerSecond", 64 * KIB),
-];
+const SMALL_LOGS = {
+  checkpointBytes: 64 * KIB,
+  logKeepBytes: 128 * KIB,
+  logKeepActiveBytes: 2_048 * KIB,
+  logKeepSnapshotBytes: 2_048 * KIB,
+};
+const SCALED_DOWN: Tuning = { constants: { "a snapshot's default bandwidth": 64 * KIB } };
 /** Only a snapshot of records gives way to clients, so these members ask for records, as after a failed copy (S22). */
-const TAKING_RECORDS = [
-  ...SCALED_DOWN,
-  {
-    file: "packages/node/src/group/snapshot/receiver.ts",
-    original: ": TAKES_FILES;",
-    replacement: ": TAKES_RECORDS;",
-  },
-];
+const TAKING_RECORDS: Tuning = {
+  constants: { ...SCALED_DOWN.constants, "a snapshot's first form": TAKES_RECORDS },
+};
 
 /** Returns the time in which a member must have received `bytes`: it has to use half of what the writers leave. */
 const boundMs = (bytes: number): number =>
@@ -56,31 +47,34 @@ function underLoad(
   options: Parameters<typeof simulate>[0],
   scene: (cluster: SimulatedCluster, load: Load) => Promise<void>,
 ) {
-  return simulate({ patches: SCALED_DOWN, ...options }, async (cluster, { name }) => {
-    const { world } = cluster;
-    world.network.bytesPerMs = LINK_BYTES_PER_MS;
-    const client = await cluster.connect({ timeoutMs: 120_000 });
-    const load = {
-      bytes: 0,
-      longestMs: 0,
-      names: [name, ...world.random.shuffled(cluster.others(name))],
-    } as Load;
-    const state = { isOver: false };
-    const writers = Array.from({ length: WRITERS }, async (_, writer) => {
-      while (!state.isOver) {
-        const sentMs = world.nowMs;
-        await client.put(`k/${writer}`, VALUE);
-        load.bytes += VALUE.length;
-        load.longestMs = Math.max(load.longestMs, world.nowMs - sentMs);
-        await pause(Math.max(0, sentMs + WRITE_EVERY_MS - world.nowMs));
-      }
-    });
-    await pause(1_000);
-    await scene(cluster, load);
-    state.isOver = true;
-    await Promise.all(writers);
-    expect(new Set((await cluster.converged()).map(({ stateHash }) => stateHash)).size).to.equal(1);
-  });
+  return simulate(
+    { tuning: SCALED_DOWN, ...options, settings: { ...SMALL_LOGS, ...options.settings } },
+    async (cluster, { name }) => {
+      const { world } = cluster;
+      world.network.bytesPerMs = LINK_BYTES_PER_MS;
+      const client = await cluster.connect({ timeoutMs: 120_000 });
+      const load = {
+        bytes: 0,
+        longestMs: 0,
+        names: [name, ...world.random.shuffled(cluster.others(name))],
+      } as Load;
+      const state = { isOver: false };
+      const writers = Array.from({ length: WRITERS }, async (_, writer) => {
+        while (!state.isOver) {
+          const sentMs = world.nowMs;
+          await client.put(`k/${writer}`, VALUE);
+          load.bytes += VALUE.length;
+          load.longestMs = Math.max(load.longestMs, world.nowMs - sentMs);
+          await pause(Math.max(0, sentMs + WRITE_EVERY_MS - world.nowMs));
+        }
+      });
+      await pause(1_000);
+      await scene(cluster, load);
+      state.isOver = true;
+      await Promise.all(writers);
+      expect(new Set((await cluster.converged()).map(({ stateHash }) => stateHash)).size).to.equal(1);
+    },
+  );
 }
 
 /** Returns the bytes that are written meanwhile, which are at least `bytes`. */
@@ -126,7 +120,7 @@ describe("a member that returns to a busy cluster (R35, R39)", () => {
 
   for (const trouble of ["is killed", "cannot write its log"])
     it(`gets its snapshot at full speed once the other follower ${trouble}${trouble === "cannot write its log" ? "" : " @long"}`, () =>
-      underLoad({ patches: TAKING_RECORDS }, async (cluster, load) => {
+      underLoad({ tuning: TAKING_RECORDS }, async (cluster, load) => {
         const [leader, away, other] = load.names;
         cluster.kill(away);
         await written(load, 2_500 * KIB);
@@ -151,7 +145,7 @@ describe("a member that returns to a busy cluster (R35, R39)", () => {
 
   it("votes after one snapshot if it has lost its disk", () =>
     underLoad(
-      { patches: TAKING_RECORDS, settings: { auto: true, replaceAfterMs: 1_000 } },
+      { tuning: TAKING_RECORDS, settings: { auto: true, replaceAfterMs: 1_000 } },
       async (cluster, load) => {
         const [, away] = load.names;
         await written(load, 1_200 * KIB);

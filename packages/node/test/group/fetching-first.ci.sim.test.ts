@@ -2,7 +2,7 @@
 import type { Client } from "@raftkv/client";
 import { until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
-import type { Patch, SimulatedCluster } from "@raftkv/kit/sim";
+import type { Tuning, SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
 import { linesLike } from "../support/simulated-backup.js";
 import { flipInRecord } from "../support/store-damage.js";
@@ -12,13 +12,8 @@ const VALUE = Buffer.alloc(4 * KIB, 1);
 const MISSED = 600;
 const SOON = { everyMs: 5 };
 
-const TOOK = "this.#options.onTook(performance.now() - startMs);";
 /** A store applies a backlog at 800 bytes a millisecond, and so needs three seconds for what was missed. */
-const SLOW_STORE: Patch = {
-  file: "packages/node/src/group/replica/applier.ts",
-  original: TOOK,
-  replacement: `${TOOK} if (results.length >= 4) await delay(20);`,
-};
+const SLOW_STORE: Tuning = { lagMs: (step, count) => (step === "reporting results" && count >= 4 ? 20 : 0) };
 /** Either kind of cost lets an entry hold the store back for 5 ms. */
 const COSTS = { bySize: { entryMs: 0, bytesPerMs: 800 }, byNumber: { entryMs: 5, bytesPerMs: Infinity } };
 const limitsWith = (costs: typeof COSTS.bySize) => ({
@@ -67,7 +62,7 @@ function returning(
   play: (scene: Scene) => Promise<void>,
 ): Promise<void> {
   return simulate(
-    { patches: [SLOW_STORE], parts: limitsWith(COSTS.bySize), ...options },
+    { tuning: SLOW_STORE, parts: limitsWith(COSTS.bySize), ...options },
     async (cluster, { name: leader, lastIndex: from }) => {
       const [away = "", other = ""] = cluster.others(leader);
       const client = await cluster.connect();

@@ -1,7 +1,8 @@
+import { tunable } from "@raftkv/base";
 import type { Append } from "./appender.js";
 
 /** Caps the batch size, so that a large write does not delay a sync for long. */
-const BATCH_BYTES = 4 * 1024 * 1024;
+const BATCH_BYTES = tunable(4 * 1024 * 1024, [256]);
 
 /**
  * The appends that are not yet durable, in order. `snapshot` selects the next batch, but only `commit` removes it from

@@ -1,3 +1,4 @@
+import { simulator } from "@raftkv/base";
 import type { GroupId } from "../core/types.js";
 import type { SegmentUse } from "./appender.js";
 import type { WalEventHandler } from "./events.js";
@@ -78,6 +79,7 @@ export class Compaction {
       if (oldest.number >= this.pin().segment) break;
       const spare = oldest.isRecyclable && spares.length < sparesMax ? temporaryPath(oldest.path) : null;
       if (spare !== null) await fileSystem.link(oldest.path, spare);
+      simulator?.mark("a segment is about to be deleted");
       await fileSystem.unlink(oldest.path);
       await retryOnEmfile(() => fileSystem.syncDirectory(dir));
       segments.shift();

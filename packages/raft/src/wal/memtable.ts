@@ -1,3 +1,4 @@
+import { tunable } from "@raftkv/base";
 import { partitionPoint } from "../core/search.js";
 import type { LogIndex } from "../core/types.js";
 import { checkedFrame, frameSizeAt } from "../frame.js";
@@ -6,7 +7,7 @@ import { MemtableBlocks } from "./memtable-blocks.js";
 import type { Block } from "./memtable-blocks.js";
 
 /** Finding an entry in a run is a linear scan, so runs are kept short. */
-const RUN_ENTRIES_MAX = 64;
+const RUN_ENTRIES_MAX = tunable(64, [2]);
 
 /** The entries [from, to), stored consecutively in the block's bytes [start, end). */
 interface Run {

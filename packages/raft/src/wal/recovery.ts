@@ -1,6 +1,7 @@
 // Rebuilds the log's state from its segment files. A segment holds numbered batches, and a batch holds the records of
 // any group: hard states, bases and entries (record.ts). A batch is written only after the previous one is synced, so a
 // crash can tear only the last batch.
+import { simulator } from "@raftkv/base";
 import type { GroupId } from "../core/types.js";
 import { WalCorruptError, WalEpochError } from "./errors.js";
 import type { FileSystem, LogFile } from "./file-system.js";
@@ -142,11 +143,13 @@ export class RecoveryRun {
       throw this.#corruptionAt(path, step, "its checksums match, so a later version wrote it");
     // The survey scans the rest of the file. It finds whether anything was `written` there, and any valid batch.
     const survey = await cursor.survey(step.offset);
+    simulator?.mark("a start finds a damaged batch before a whole one", survey.batchAt !== null);
     if (survey.batchAt !== null)
       throw this.#corruptionAt(path, step, `a whole batch follows at byte ${survey.batchAt}`);
     if (step.kind === "damage" && step.damage.isCutShort)
       throw this.#corruptionAt(path, step, "the file was truncated, which a crash cannot cause");
     const segment: FoundSegment = { ...header, path, fileBytes, end: step.offset };
+    simulator?.mark("a start reads a recycled segment", header.isRecycled);
     this.#segments.push(segment);
     if (survey.written) this.#garbage.push({ segment, step });
   }

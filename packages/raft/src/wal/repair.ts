@@ -1,3 +1,4 @@
+import { simulator } from "@raftkv/base";
 import type { WalEventHandler } from "./events.js";
 import { writeAll } from "./file-system.js";
 import type { FileSystem } from "./file-system.js";
@@ -19,6 +20,7 @@ export async function repair(
     const { segment, expected, found } = recovery.torn;
     const bytes = segment.fileBytes - segment.end;
     onEvent({ kind: "tail-cut", file: segment.path, offset: segment.end, bytes, expected, found });
+    simulator?.mark("a torn tail is cut off the log");
     await blankHead(fileSystem, segment);
   }
   if (recovery.lastBatch !== null) await rewrite(fileSystem, recovery.lastBatch);
@@ -29,6 +31,7 @@ export async function repair(
     const isEmpty = segment.end === SEGMENT_HEADER_BYTES;
     if (segment.fileBytes > segment.end || isEmpty) await cut(fileSystem, segment);
   }
+  simulator?.mark("a start removes a half-prepared or spare segment", recovery.temporaries.length > 0);
   for (const path of recovery.temporaries) await fileSystem.unlink(path);
 }
 

@@ -1,5 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { crc32 } from "node:zlib";
+import { simulator } from "@raftkv/base";
 import { setTimeout } from "@raftkv/base/timers";
 import { WalCorruptError, WalFormatError } from "./errors.js";
 import { writeAll } from "./file-system.js";
@@ -180,6 +181,7 @@ export async function recycleSegment(
   } finally {
     await temporaryFile.close();
   }
+  simulator?.mark("a segment is recycled");
   return nameSegment(fileSystem, dir, spare, header, segment);
 }
 

@@ -17,6 +17,7 @@ export const OPTIONS = {
   actions: option.integer("the most actions that the nemesis takes", null, 0, 1_000_000),
   commands: option.integer("the most membership changes and transfers", null, 0, 1_000_000),
   without: option.list("faults to disable", [], [...FAULT_NAMES, ...DISK_FAULT_NAMES]),
+  bail: option.flag("stop at the first seed that fails"),
   jobs: option.integer("threads", availableParallelism(), 1, 64),
   traces: option.flag("print each seed's trace in the format of test/sim/traces.ts"),
   json: option.flag("print the result as JSON"),
@@ -28,6 +29,7 @@ export interface Options {
   /** Whether `--seed` selected a single seed. */
   readonly isSingle: boolean;
   readonly overrides: Overrides;
+  readonly bail: boolean;
   readonly jobs: number;
   readonly traces: boolean;
   readonly json: boolean;
@@ -37,6 +39,7 @@ export interface Options {
 export function optionsOf(values: Values<typeof OPTIONS>): Options {
   const {
     actions,
+    bail,
     clients,
     commands,
     from,
@@ -55,6 +58,7 @@ export function optionsOf(values: Values<typeof OPTIONS>): Options {
     seeds: seed === null ? { from, to: from + seeds - 1 } : { from: seed, to: seed },
     isSingle: seed !== null,
     overrides: { ...NO_OVERRIDES, steps, servers, clients, actions, commands, without, log: log ?? "model" },
+    bail,
     jobs,
     traces,
     json,

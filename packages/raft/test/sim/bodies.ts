@@ -1,5 +1,5 @@
+import { configurationEntryBytes } from "../../dist/core/index.js";
 import type { AppendedProposals, ServerId, StorageWrite } from "../../dist/core/index.js";
-import type { CoreModule } from "./core.js";
 import type { LogWrite } from "./durable-log.js";
 import { chainOf } from "./entry.js";
 import type { Command, EntryLog, SimEntry } from "./entry.js";
@@ -15,7 +15,6 @@ const NOOP_BYTES = 32;
 /** Stores the entries proposed or received in the current turn. The core refers to them only by index and term. */
 export class Bodies {
   readonly #id: ServerId;
-  readonly #module: CoreModule;
   /** The entries by index and term. A proposed entry gets its chain hash only in `place`. */
   readonly #staged = new Map<number, Body | SimEntry>();
   readonly #baseChains = new Map<number, number>();
@@ -23,9 +22,8 @@ export class Bodies {
   /** Returns the chain hash of a received snapshot. */
   readonly #keptChain: (index: number) => number | null;
 
-  constructor(id: ServerId, module: CoreModule, keptChain: (index: number) => number | null) {
+  constructor(id: ServerId, keptChain: (index: number) => number | null) {
     this.#id = id;
-    this.#module = module;
     this.#keptChain = keptChain;
   }
 
@@ -54,8 +52,7 @@ export class Bodies {
       const command = proposals[at] ?? null;
       const index = (firstIndex + at) as SimEntry["index"];
       const bytes =
-        command?.bytes ??
-        (configuration === null ? NOOP_BYTES : this.#module.configurationEntryBytes(configuration));
+        command?.bytes ?? (configuration === null ? NOOP_BYTES : configurationEntryBytes(configuration));
       this.#staged.set(keyOf(index, term), { index, term, kind, bytes, command, configuration });
       if (command !== null) requests.appended(command, index, term);
     }

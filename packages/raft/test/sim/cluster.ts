@@ -4,7 +4,6 @@ import { Oracle } from "./checks/oracle.js";
 import { SimClient } from "./client.js";
 import type { Reach } from "./client.js";
 import { Context } from "./context.js";
-import type { CoreModule } from "./core.js";
 import { nameServer, numberOf, startOfLog } from "./entry.js";
 import type { SimBase } from "./entry.js";
 import { Healing } from "./healing.js";
@@ -36,7 +35,7 @@ export class Cluster {
   #values = 0;
   #clients = 0;
 
-  constructor(module: CoreModule, parameters: Parameters) {
+  constructor(parameters: Parameters) {
     const context = new Context(parameters);
     this.context = context;
     this.#random = context.random("cluster");
@@ -45,10 +44,9 @@ export class Cluster {
     this.network = new Network(context, (packet) => this.#deliver(packet));
     this.#around = {
       context,
-      module,
       observer: this.oracle,
       send: (packet) => this.network.send(packet),
-      createLog: logsOf(context, module),
+      createLog: logsOf(context),
       restart: (died) => this.#restartLater(died, { evenHealed: context.healed }),
     };
     const start = founding(parameters);
@@ -170,11 +168,11 @@ export class Cluster {
 }
 
 /** Returns the factory for this run's logs, which are either models or real logs. */
-function logsOf(context: Context, { wal }: CoreModule): Surroundings["createLog"] {
+function logsOf(context: Context): Surroundings["createLog"] {
   const { disk } = context.parameters;
   if (disk === null) return (name, start, observe) => new ModelLog(context, name, start, observe);
-  const frames = new EntryFrames(wal.encodeFrame, GROUP);
-  const logs: RealLogs = { context, wal, group: GROUP, frames, parameters: disk };
+  const frames = new EntryFrames(GROUP);
+  const logs: RealLogs = { context, group: GROUP, frames, parameters: disk };
   return (name, start, observe) => new RealLog(logs, name, start, observe);
 }
 

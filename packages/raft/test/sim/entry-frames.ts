@@ -1,7 +1,7 @@
-import type { GroupId } from "raft-ts";
+import { encodeFrame } from "raft-ts";
+import type { Frame, GroupId } from "raft-ts";
 import type { SimEntry } from "./entry.js";
 import { SimulationFailure } from "./failure.js";
-import type { EncodeFrame, Frame } from "./wal-module.js";
 
 /** A body starts with the entry's serial number and its chain hash. */
 const BODY_BYTES_MIN = 8;
@@ -12,13 +12,11 @@ const HEADER_BYTES = 32;
  * and a frame that is read back must match those bytes exactly.
  */
 export class EntryFrames {
-  readonly #encode: EncodeFrame;
   readonly #group: GroupId;
   readonly #entries: SimEntry[] = [];
   readonly #frames = new Map<SimEntry, Frame>();
 
-  constructor(encode: EncodeFrame, group: GroupId) {
-    this.#encode = encode;
+  constructor(group: GroupId) {
     this.#group = group;
   }
 
@@ -32,7 +30,7 @@ export class EntryFrames {
     body.writeUInt32LE(this.#entries.length, 0);
     body.writeUInt32LE(entry.chain, 4);
     const { index, kind, term } = entry;
-    const frame = this.#encode({ group: this.#group, term, index, kind }, body);
+    const frame = encodeFrame({ group: this.#group, term, index, kind }, body);
     this.#entries.push(entry);
     this.#frames.set(entry, frame);
     return frame;

@@ -2,8 +2,6 @@ import { SingleBar } from "cli-progress";
 import { runProgram } from "@raftkv/kit";
 import { OPTIONS, optionsOf, replayLine } from "./arguments.js";
 import type { Options } from "./arguments.js";
-import { loadCore, REAL_CORE } from "./core.js";
-import { REAL_WAL } from "./wal-module.js";
 import { runSeeds } from "./pool.js";
 import { shrink } from "./shrink.js";
 import { simulate } from "./simulation.js";
@@ -20,7 +18,7 @@ function main(options: Options): Promise<number> {
 
 async function runOne(options: Options): Promise<number> {
   const { from: seed } = options.seeds;
-  const outcome = await simulate(await loadCore(REAL_CORE), seed, options.overrides);
+  const outcome = await simulate(seed, options.overrides);
   const summary = new Summary();
   summary.add(outcome);
   if (options.json)
@@ -38,9 +36,8 @@ async function runOne(options: Options): Promise<number> {
 }
 
 async function printTraces({ overrides, seeds }: Options): Promise<number> {
-  const core = await loadCore(REAL_CORE);
   for (let seed = seeds.from; seed <= seeds.to; seed += 1) {
-    process.stdout.write(`  [${seed}, "${(await simulate(core, seed, overrides)).trace}"],\n`);
+    process.stdout.write(`  [${seed}, "${(await simulate(seed, overrides)).trace}"],\n`);
   }
   return 0;
 }
@@ -52,15 +49,13 @@ async function runMany(options: Options): Promise<number> {
   const progress = startProgress(total, options);
   const begin = performance.now();
   await runSeeds({
-    core: REAL_CORE,
-    wal: REAL_WAL,
     overrides: options.overrides,
     seeds: options.seeds,
     jobs: options.jobs,
     onOutcome: (outcome) => {
       summary.add(outcome);
       progress.at(summary.seeds, summary.failures.length);
-      return true;
+      return !options.bail || outcome.failure === null;
     },
   });
   progress.stop();
@@ -75,7 +70,9 @@ async function runMany(options: Options): Promise<number> {
   for (const { seed, failure } of failed.slice(SHOWN))
     process.stdout.write(`seed ${seed} fails: ${failure?.what}\n`);
   if (summary.isCoverageDue) for (const line of summary.complaints()) process.stdout.write(`${line}\n`);
-  process.stdout.write(`${total} seeds, ${total - failed.length} passed, ${failed.length} failed\n`);
+  process.stdout.write(
+    `${summary.seeds} seeds, ${summary.seeds - failed.length} passed, ${failed.length} failed\n`,
+  );
   return summary.hasPassed ? 0 : 1;
 }
 
@@ -87,12 +84,7 @@ async function explain(outcome: Outcome, options: Options): Promise<void> {
   if (failure.stack !== "") lines.push(failure.stack);
   lines.push(`  again:  ${replayLine(seed, options.overrides)}`);
   if (outcome.trace !== "") {
-    const {
-      overrides,
-      outcome: smaller,
-      parameters,
-      runs,
-    } = await shrink(await loadCore(REAL_CORE), outcome, options.overrides);
+    const { overrides, outcome: smaller, parameters, runs } = await shrink(outcome, options.overrides);
     const { servers, clients } = parameters;
     lines.push(
       `  shrunk: ${replayLine(seed, overrides)}`,

@@ -1,11 +1,12 @@
 import { crc32 } from "node:zlib";
 import type { GroupId, Term } from "raft-ts";
+import { BatchEncoder } from "../../dist/wal/batch-encoder.js";
+import { encodeHardState } from "../../dist/wal/record.js";
 import type { SimulatedDisk } from "../wal/simulated-disk.js";
 import type { DiskFault } from "./disk-faults.js";
 import type { Random } from "./random.js";
 import { SEGMENT_HEADER_BYTES, segmentPath, segmentsOn } from "./wal-layout.js";
 import type { SegmentOnDisk } from "./wal-layout.js";
-import type { WalModule } from "./wal-module.js";
 
 /** Damage done to a closed log, with a function that repairs it. */
 export interface PlantedDamage {
@@ -24,7 +25,6 @@ export interface Planter {
   readonly dir: string;
   readonly group: GroupId;
   readonly random: Random;
-  readonly wal: WalModule;
 }
 
 /** Each function returns null if the log has no suitable place for its damage. */
@@ -61,17 +61,17 @@ function plantFlip({ disk, random }: Planter): PlantedDamage | null {
 }
 
 /** Appends a batch that is valid except for its checksum seed, like leftover data in a reused segment. */
-function plantForeignBatch({ disk, group, random, wal }: Planter): PlantedDamage | null {
+function plantForeignBatch({ disk, group, random }: Planter): PlantedDamage | null {
   const segments = segmentsOn(disk);
   const segment = segments.findLast(hasContent);
   const last = segments.flatMap(({ batches }) => batches).at(-1);
   if (segment === undefined || last === undefined) return null;
   const hardState = { currentTerm: FOREIGN_TERM, votedFor: null };
-  const control = [wal.encodeHardState(group, hardState)];
+  const control = [encodeHardState(group, hardState)];
   const bytes = control.reduce((sum, { length }) => sum + length, 0);
   const seed = (random.next() ^ segment.bytes.readUInt32LE(8)) >>> 0;
   const batch = Buffer.concat(
-    new wal.BatchEncoder().encode([{ control, entries: [], bytes }], {
+    new BatchEncoder().encode([{ control, entries: [], bytes }], {
       number: last.number + 1,
       epoch: segment.epoch,
       offset: segment.end,

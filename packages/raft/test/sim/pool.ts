@@ -17,11 +17,11 @@ export interface PoolOptions extends WorkerTask {
 
 /** Runs the seeds in worker threads. Resolves when all have finished or `onOutcome` has stopped the run. */
 export async function runSeeds(options: PoolOptions): Promise<void> {
-  const { core, jobs, onOutcome, overrides, seeds, wal } = options;
+  const { jobs, onOutcome, overrides, seeds } = options;
   let next = seeds.from;
   let isEnough = false;
   await runSeedPool<Outcome>({
-    startWorker: () => new Worker(WORKER, { workerData: { core, overrides, wal } satisfies WorkerTask }),
+    startWorker: () => new Worker(WORKER, { workerData: { overrides } satisfies WorkerTask }),
     jobs,
     hangCpuSeconds: HANG_CPU_SECONDS,
     next: () => (isEnough || next > seeds.to ? null : next++),

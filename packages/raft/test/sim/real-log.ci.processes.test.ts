@@ -1,23 +1,14 @@
 import { expect } from "chai";
 import { parseOptions, replayLine } from "./arguments.js";
-import { loadCore, REAL_CORE } from "./core.js";
-import type { CoreModule } from "./core.js";
 import { ON_REAL_LOG } from "./parameters.js";
 import { runSeeds } from "./pool.js";
 import { simulate } from "./simulation.js";
 import { Summary } from "./summary.js";
-import { MUTANTS } from "../mutants/table.js";
-import { REAL_WAL } from "./wal-module.js";
 
 /** These runs are short, because the test needs many openings rather than many steps. */
 const SHORT = { ...ON_REAL_LOG, steps: 2_000 };
 
 describe("the simulator over the real log", () => {
-  let core: CoreModule;
-  before(async () => {
-    core = await loadCore(REAL_CORE);
-  });
-
   it("passes 16 seeds in threads, with torn, lost and failing writes (W1 to W11)", async () => {
     const summary = new Summary();
     const onOutcome = (outcome: Parameters<Summary["add"]>[0]): boolean => {
@@ -25,7 +16,7 @@ describe("the simulator over the real log", () => {
       return true;
     };
     const seeds = { from: 1, to: 16 };
-    await runSeeds({ core: REAL_CORE, wal: REAL_WAL, overrides: SHORT, seeds, jobs: 1, onOutcome });
+    await runSeeds({ overrides: SHORT, seeds, jobs: 1, onOutcome });
     const failures = summary.failures.map(
       ({ seed, failure }) => `${failure?.message}; again: ${replayLine(seed, SHORT)}`,
     );
@@ -36,7 +27,7 @@ describe("the simulator over the real log", () => {
 
   it("produces the same trace for the same seed, although the log is asynchronous", async () => {
     const runs = [];
-    for (const seed of [3, 3, 4]) runs.push(await simulate(core, seed, SHORT));
+    for (const seed of [3, 3, 4]) runs.push(await simulate(seed, SHORT));
     const [first, again, other] = runs;
     expect(first?.failure).to.equal(null);
     expect(again).to.deep.equal(first);
@@ -45,7 +36,7 @@ describe("the simulator over the real log", () => {
 
   it("fails a run of 1,000 seeds, but not of 999, if a kind of disk fault never occurred", async () => {
     const summary = new Summary();
-    const outcome = await simulate(core, 1, { ...ON_REAL_LOG, servers: 1, steps: 10 });
+    const outcome = await simulate(1, { ...ON_REAL_LOG, servers: 1, steps: 10 });
     for (let seed = 1; seed <= 999; seed += 1) summary.add({ ...outcome, seed });
     expect(summary.hasPassed).to.equal(true);
     summary.add({ ...outcome, seed: 1_000 });
@@ -57,13 +48,5 @@ describe("the simulator over the real log", () => {
     const overrides = { ...ON_REAL_LOG, servers: 2, without: ["bitFlip", "loss"] as const };
     const options = parseOptions(replayLine(7, overrides).split(" ").slice(4));
     expect(options).to.deep.include({ seeds: { from: 7, to: 7 }, overrides });
-  });
-});
-
-describe("MUTANTS, the deliberate bugs that the tests must catch", () => {
-  it("has a mutant for each of the log's rules W1 to W11", () => {
-    const rules = new Set(MUTANTS.map(({ rule }) => rule));
-    // W12 is about disk space, which the node watches.
-    for (let rule = 1; rule <= 11; rule += 1) expect([...rules]).to.include(`W${rule}`);
   });
 });

@@ -1,4 +1,5 @@
-import type { GroupId, LogBatch, LogWriter, WalEvent } from "raft-ts";
+import { LogWriter } from "raft-ts";
+import type { GroupId, LogBatch, WalEvent } from "raft-ts";
 import { SimulatedDisk } from "../wal/simulated-disk.js";
 import type { Context } from "./context.js";
 import { DiskBehaviour } from "./disk-behaviour.js";
@@ -14,14 +15,12 @@ import type { PlantedDamage } from "./planted-damage.js";
 import type { Random } from "./random.js";
 import { readRecovered } from "./recovered-log.js";
 import { segmentsOn } from "./wal-layout.js";
-import type { WalModule } from "./wal-module.js";
 
 const DIR = "wal";
 
 /** The state shared by all logs of a run. */
 export interface RealLogs {
   readonly context: Context;
-  readonly wal: WalModule;
   readonly group: GroupId;
   readonly frames: EntryFrames;
   readonly parameters: DiskParameters;
@@ -89,7 +88,7 @@ export class RealLog implements DurableLog {
   }
 
   open(callbacks: LogCallbacks): void {
-    const { context, parameters, wal } = this.#around;
+    const { context, parameters } = this.#around;
     this.#plant();
     const mount = this.#disk.mount();
     this.#behaviour.mounted();
@@ -103,7 +102,7 @@ export class RealLog implements DurableLog {
     };
     this.#life = life;
     context.isUnsettled = true;
-    const opening = wal.LogWriter.open({
+    const opening = LogWriter.open({
       dir: DIR,
       segmentBytes: parameters.segmentBytes,
       sealAfterMs: parameters.sealAfterMs,
@@ -285,8 +284,8 @@ export class RealLog implements DurableLog {
   #plant(): void {
     for (const [fault, plant] of Object.entries(PLANTS) as [DiskFault, (typeof PLANTS)["bitFlip"]][]) {
       if (this.#damage !== null || !this.#random.chance(this.#behaviour.now(fault))) continue;
-      const { group, wal } = this.#around;
-      const planted = plant?.({ disk: this.#disk, dir: DIR, group, random: this.#random, wal }) ?? null;
+      const { group } = this.#around;
+      const planted = plant?.({ disk: this.#disk, dir: DIR, group, random: this.#random }) ?? null;
       if (planted !== null) this.#around.context.count(fault);
       this.#damage = planted;
     }
@@ -298,7 +297,7 @@ export class RealLog implements DurableLog {
   }
 
   #intrudeLater(life: Life): void {
-    const { context, wal } = this.#around;
+    const { context } = this.#around;
     const often = this.#behaviour.now("secondOpener");
     if (often === 0) return;
     this.#later(life, this.#random.wait(context.parameters.nemesisMicros / often), () => {
@@ -306,7 +305,7 @@ export class RealLog implements DurableLog {
       context.count("secondOpener");
       const letIn = (details: string): void =>
         context.broke(new SimulationFailure("a second writer is kept out (W6)", details));
-      wal.LogWriter.open({ dir: DIR, fileSystem: this.#disk.intrude() }).then(
+      LogWriter.open({ dir: DIR, fileSystem: this.#disk.intrude() }).then(
         () => letIn("it was let in"),
         (error: unknown) => {
           if (codeOf(error) !== "WAL_LOCKED") letIn(String(error));

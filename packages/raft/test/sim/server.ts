@@ -1,10 +1,10 @@
-import type { Message, Raft, RaftEvent, RaftStatus, Ready, ServerId } from "../../dist/core/index.js";
+import { Raft } from "../../dist/core/index.js";
+import type { Message, RaftEvent, RaftStatus, Ready, ServerId } from "../../dist/core/index.js";
 import { ApplyQueue } from "./apply-queue.js";
 import { Bodies } from "./bodies.js";
 import { Checkpoints } from "./checkpoints.js";
 import type { Observer } from "./checks/observed.js";
 import type { Context } from "./context.js";
-import type { CoreModule } from "./core.js";
 import type { DurableLog, LogWrite, Recovered } from "./durable-log.js";
 import { EntryLog, nameServer } from "./entry.js";
 import type { Command, SimBase, SimEntry } from "./entry.js";
@@ -30,7 +30,6 @@ export type Life = "down" | "opening" | "up" | "gone";
 /** The services shared by all servers of a run. */
 export interface Surroundings {
   readonly context: Context;
-  readonly module: CoreModule;
   readonly observer: Observer;
   readonly send: (packet: Packet) => void;
   /** Creates an empty disk with a log whose base is `start`. */
@@ -87,7 +86,7 @@ export class SimServer {
       ? this.#random.between(7, 9)
       : 10;
     this.#requests = new Requests(context);
-    this.#bodies = new Bodies(this.id, around.module, (index) => this.store.keptChain(index));
+    this.#bodies = new Bodies(this.id, (index) => this.store.keptChain(index));
     const drift = Math.min(context.parameters.faults.drift, 0.1);
     this.#rate = 1 + (this.#random.fraction() * 2 - 1) * drift;
     this.#clockOffset = this.#random.below(1_000_000_000);
@@ -226,7 +225,7 @@ export class SimServer {
   }
 
   #opened(recovered: Recovered): void {
-    const { context, module, observer } = this.#around;
+    const { context, observer } = this.#around;
     const { parameters } = context;
     this.life = "up";
     this.memory = recovered.entries;
@@ -238,7 +237,7 @@ export class SimServer {
       this.machine = new Machine(this.store.isDamaged ? null : this.store.checkpoint.machine);
       if (this.store.isDamaged) this.machine.appliedIndex = this.memory.baseIndex;
     }
-    this.core = new module.Raft<Command>(
+    this.core = new Raft<Command>(
       {
         id: this.id,
         seed: this.#random.below(2 ** 31),

@@ -1,4 +1,3 @@
-import type { CoreModule } from "./core.js";
 import { DISK_FAULT_NAMES } from "./disk-faults.js";
 import { CONSEQUENCES, FAULT_NAMES } from "./faults.js";
 import { drawParameters } from "./parameters.js";
@@ -17,7 +16,7 @@ export interface Shrunk {
 }
 
 /** Minimizes a failing run by removing kinds of fault, servers, clients, actions and steps. */
-export async function shrink(module: CoreModule, failing: Outcome, overrides: Overrides): Promise<Shrunk> {
+export async function shrink(failing: Outcome, overrides: Overrides): Promise<Shrunk> {
   const what = failing.failure?.what;
   let best = overrides;
   let outcome = failing;
@@ -25,7 +24,7 @@ export async function shrink(module: CoreModule, failing: Outcome, overrides: Ov
   const attempt = async (candidate: Overrides): Promise<boolean> => {
     if (runs >= RUNS_MAX) return false;
     runs += 1;
-    const result = await simulate(module, failing.seed, candidate);
+    const result = await simulate(failing.seed, candidate);
     // Removing a fault can delay the failure, and a longer run is not an improvement.
     if (result.failure?.what !== what || result.steps > outcome.steps) return false;
     best = candidate;

@@ -2,9 +2,6 @@
 import { expect } from "chai";
 import { UsageError } from "@raftkv/kit";
 import { parseOptions, replayLine } from "./arguments.js";
-import { loadCore, REAL_CORE } from "./core.js";
-import type { CoreModule } from "./core.js";
-import { REAL_WAL } from "./wal-module.js";
 import { NO_OVERRIDES } from "./parameters.js";
 import { runSeeds } from "./pool.js";
 import { Random } from "./random.js";
@@ -12,27 +9,19 @@ import { Scheduler } from "./scheduler.js";
 import { simulate } from "./simulation.js";
 import { Summary } from "./summary.js";
 import { TRACES } from "./traces.js";
-import { MUTANTS } from "../mutants/table.js";
 
 describe("the simulator", () => {
-  let core: CoreModule;
-  before(async () => {
-    core = await loadCore(REAL_CORE);
-  });
-
   it("reproduces the traces recorded in traces.ts, so that any change of behaviour is noticed", async () => {
     expect(TRACES).to.have.length(20);
     for (const [seed, trace] of TRACES) {
-      const outcome = await simulate(core, seed, NO_OVERRIDES);
+      const outcome = await simulate(seed, NO_OVERRIDES);
       expect(outcome.failure, replayLine(seed, NO_OVERRIDES)).to.equal(null);
       expect(outcome.trace, `the trace of seed ${seed}; traces.ts says what to do`).to.equal(trace);
     }
   });
 
   it("produces the same trace for the same seed, and a different trace for another seed", async () => {
-    const [first, again, other] = await Promise.all(
-      [1, 1, 2].map((seed) => simulate(core, seed, NO_OVERRIDES)),
-    );
+    const [first, again, other] = await Promise.all([1, 1, 2].map((seed) => simulate(seed, NO_OVERRIDES)));
     expect(again).to.deep.equal(first);
     expect(other?.trace).to.not.equal(first?.trace);
   });
@@ -44,8 +33,6 @@ describe("the simulator", () => {
       return true;
     };
     await runSeeds({
-      core: REAL_CORE,
-      wal: REAL_WAL,
       overrides: NO_OVERRIDES,
       seeds: { from: 101, to: 120 },
       jobs: 2,
@@ -58,7 +45,7 @@ describe("the simulator", () => {
 
   it("fails a run of 2,000 seeds, but not of 1,999, if a mark or a kind of fault never occurred", async () => {
     const summary = new Summary();
-    const outcome = await simulate(core, 1, { ...NO_OVERRIDES, servers: 1, steps: 10 });
+    const outcome = await simulate(1, { ...NO_OVERRIDES, servers: 1, steps: 10 });
     for (let seed = 1; seed <= 1_999; seed += 1) summary.add({ ...outcome, seed });
     expect(summary.hasPassed).to.equal(true);
     summary.add({ ...outcome, seed: 2_000 });
@@ -66,16 +53,6 @@ describe("the simulator", () => {
     expect(summary.complaints().join("\n"))
       .to.contain("mark not reached: witnessLeads")
       .and.contain("fault too rare");
-  });
-});
-
-describe("MUTANTS, the deliberate bugs that the tests must catch", () => {
-  it("has a mutant for every rule of the core, and no two with the same description", () => {
-    const rules = new Set(MUTANTS.map(({ rule }) => rule));
-    // R25 is about data directories, which the core does not have.
-    for (let rule = 1; rule <= 24; rule += 1) expect([...rules]).to.include(`R${rule}`);
-    expect([...rules]).to.include("R26");
-    expect(new Set(MUTANTS.map(({ says }) => says)).size).to.equal(MUTANTS.length);
   });
 });
 

@@ -2,7 +2,6 @@ import { checkLinearizability, describeViolation, registerModel } from "@raftkv/
 import type { RegisterOperation } from "@raftkv/checker";
 import { Cluster } from "./cluster.js";
 import type { Context, Counted } from "./context.js";
-import type { CoreModule } from "./core.js";
 import { SimulationFailure } from "./failure.js";
 import { demandProgress } from "./liveness.js";
 import type { Mark } from "./marks.js";
@@ -35,8 +34,8 @@ export interface Outcome {
 const CRASHES_MAX = 1_000;
 
 /** Runs one seed deterministically: the fault phase, the liveness phase, and the linearizability check. */
-export async function simulate(module: CoreModule, seed: number, overrides: Overrides): Promise<Outcome> {
-  const cluster = new Cluster(module, drawParameters(seed, overrides));
+export async function simulate(seed: number, overrides: Overrides): Promise<Outcome> {
+  const cluster = new Cluster(drawParameters(seed, overrides));
   const { context } = cluster;
   let failure: Failure | null = null;
   let livenessTimeouts = 0;

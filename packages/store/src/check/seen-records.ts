@@ -1,11 +1,12 @@
+import { simulator, tunable } from "@raftkv/base";
 import { nextTurn } from "@raftkv/base/timers";
 import { Fingerprints, fingerprint, partOf } from "./fingerprints.js";
 import type { SpillFile, Spilled } from "./spill-file.js";
 
 /** This many pairs stay in memory, where they take 4 MiB. */
-const IN_MEMORY_MAX = 500_000;
+const IN_MEMORY_MAX = tunable(500_000, [0, 8]);
 /** Notes are written to the file in runs of about this many. Sorting a run takes about a millisecond (C5). */
-const RUN_NOTES = 65_536;
+const RUN_NOTES = tunable(65_536, [16]);
 /** Notes are divided into this many groups by hash. `compare` has only one group in memory at a time. */
 const GROUPS = 32;
 /** One step of `compare` reads this many pieces of the file. A piece is one group's share of one run. */
@@ -77,6 +78,7 @@ export class SeenRecords {
       this.#missing = replay(bytes, this.#inMemory);
       return;
     }
+    simulator?.mark("the audit of a snapshot spills");
     const pieces = await this.#file.add(bytes, groupEnds);
     pieces.forEach((piece, group) => this.#piecesByGroup[group]?.push(piece));
   }

@@ -1,10 +1,11 @@
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { randomBytes } from "node:crypto";
+import { tunable } from "@raftkv/base";
 import type { FileSystem, ReadableFile, WritableFile } from "../disk/file-system.js";
 
 /** The file leaves this much of the disk to the log and the store (W12). */
-const SPARE_BYTES = 512 * 1024 * 1024;
+const SPARE_BYTES = tunable(512 * 1024 * 1024, [2_097_152]);
 
 /** Reads back one piece that was spilled. @throws if the file cannot be read, or returns other bytes. */
 export type Spilled = () => Promise<Buffer>;

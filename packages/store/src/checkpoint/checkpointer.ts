@@ -1,3 +1,4 @@
+import { simulator } from "@raftkv/base";
 import { writeCheckpoint } from "./checkpoint-file.js";
 import type { Checkpoint } from "./checkpoint-file.js";
 import { asError, invariant } from "../bytes/errors.js";
@@ -100,6 +101,7 @@ export class Checkpointer {
         return this.#recorded;
       }
       checkpoint = flushResult;
+      simulator?.mark("a checkpoint waits for the log");
       // A power loss can drop unsynced log entries, and the checkpoint must never be ahead of the log (S2).
       await whenDurable(checkpoint.index);
       await this.#orFail(() => writeCheckpoint(fileSystem, directory, checkpoint));

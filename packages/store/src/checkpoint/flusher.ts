@@ -1,3 +1,4 @@
+import { simulator } from "@raftkv/base";
 import { asError } from "../bytes/errors.js";
 import { LatestEntries } from "../memory/latest-entries.js";
 import { makeDurable } from "../disk/make-durable.js";
@@ -42,6 +43,7 @@ export class Flusher {
     const { memtables, memtableBytesMax } = this.#source;
     if (memtables.activeBytes <= memtableBytesMax) return null;
     this.start();
+    simulator?.mark("a full memtable holds up writes", 2 * memtableBytesMax < memtables.bytes);
     // Writes wait only if the active memtable and the one being flushed together exceed two full memtables.
     return memtables.bytes > 2 * memtableBytesMax ? this.#earlyFlush : null;
   }
@@ -71,6 +73,7 @@ export class Flusher {
    */
   async #flush<Result>(begin: () => Promise<Result> | null): Promise<Result | null> {
     const { queue } = this.#source;
+    simulator?.mark("a checkpoint waits for the end of an entry", queue.isOpen);
     // Wait while an entry is only partly queued, because a flush or checkpoint must not see half an entry (S5).
     while (queue.isOpen) await queue.handedOver();
     const callerWork = begin();

@@ -1,3 +1,4 @@
+import { tunable } from "@raftkv/base";
 import { nextTurn } from "@raftkv/base/timers";
 
 /** Named, opaque pieces of state that are small enough to be written in full with every checkpoint. */
@@ -10,7 +11,7 @@ export type Metadata = ReadonlyMap<string, Uint8Array>;
 export type MetadataSlices = Iterable<readonly [name: string, bytes: Uint8Array]>;
 
 /** Copying or hashing this many bytes blocks the event loop for a few milliseconds at most (C5). */
-const BYTES_PER_TURN = 1024 * 1024;
+const BYTES_PER_TURN = tunable(1024 * 1024, [64]);
 
 /** Reads all slices, one per event-loop turn. The first slice is read synchronously. */
 export async function collectState(slices: MetadataSlices): Promise<Metadata> {

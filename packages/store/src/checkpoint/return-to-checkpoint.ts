@@ -1,3 +1,4 @@
+import { simulator, tunable } from "@raftkv/base";
 import { nextTurn } from "@raftkv/base/timers";
 import { eachChange } from "../disk/packs/change-packs.js";
 import type { Checkpoint } from "./checkpoint-file.js";
@@ -18,12 +19,12 @@ import { baseAt, isDeletion } from "../record/version.js";
 import type { Version } from "../record/version.js";
 
 /** The approximate number of changes undone per batch. Larger batches let more lookups share one table read. */
-const CHANGES_PER_BATCH = 16_384;
+const CHANGES_PER_BATCH = tunable(16_384, [16, 64]);
 /** Limits a batch's memory use, since each key is copied several times. */
 const KEY_BYTES_PER_BATCH = 8 * 1024 * 1024;
-const RECORDS_PER_READ = 1_000;
+const RECORDS_PER_READ = tunable(1_000, [1, 8]);
 /** This many lookups block the event loop for about 10 ms (C5). */
-const LOOK_UPS_PER_TURN = 1_000;
+const LOOK_UPS_PER_TURN = tunable(1_000, [2]);
 const READ_AHEAD_BYTES = 1024 * 1024;
 
 export interface ReturnSource {
@@ -67,9 +68,11 @@ export async function returnToCheckpoint(source: ReturnSource): Promise<number> 
       const batch = database.batch();
       const changes = await undoChanges(iterator, batch, source);
       if (changes === null) return undoneCount;
+      simulator?.mark("a return to the checkpoint undoes changes");
       undoneCount += changes.count;
       const onBase = (base: Version, key: Buffer): void => {
         if (base.lease !== 0) batch.put(attachedKey(base.lease, key), MARK);
+        simulator?.mark("a return to the checkpoint restores a key of a lease", base.lease !== 0);
         latest.keep(base);
       };
       if (areTablesUnchanged) await findBases(changes, source, onBase);
@@ -167,6 +170,7 @@ async function restoreBases(
   { database, checkpoint, inlineValueBytesMax, onOpening }: ReturnSource,
   onBase: OnBase,
 ): Promise<void> {
+  simulator?.mark("a rollback rewrites the tables");
   const latestBatch = database.batch();
   let lookUps = 0;
   for (const [name, revision] of bases) {
@@ -185,6 +189,7 @@ async function restoreBases(
     onOpening(LOOK_UPS_PER_TURN);
     await nextTurn();
   }
+  simulator?.mark("a return to the checkpoint overwrites newer tables");
   await latestBatch.write({ sync: true });
 }
 

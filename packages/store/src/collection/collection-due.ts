@@ -1,12 +1,13 @@
+import { tunable } from "@raftkv/base";
 import { clearTimeout, performance, setTimeout, type Timer } from "@raftkv/base/timers";
 import type { Database } from "../disk/database.js";
 import type { Position } from "../record/position.js";
 import { changesIn } from "../record/record-keys.js";
 
 /** The store counts as busy if at least this much was written between the last two checkpoints. */
-const BUSY_BYTES = 8 * 1024 * 1024;
+const BUSY_BYTES = tunable(8 * 1024 * 1024, [512]);
 /** The store counts as idle after this long without a checkpoint. */
-const QUIET_MS = 60_000;
+const QUIET_MS = tunable(60_000, [500]);
 /** `onQuiet` is called this long after opening, unless a checkpoint comes first, so that old garbage is found. */
 const START_MS = 5_000;
 

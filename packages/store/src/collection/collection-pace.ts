@@ -1,9 +1,10 @@
+import { simulator, tunable } from "@raftkv/base";
 import { nextTurn, performance } from "@raftkv/base/timers";
 import type { Position } from "../record/position.js";
 import { briefPause } from "../bytes/brief-pause.js";
 
 /** The collector pauses after this many changes, which is about half a millisecond of work (C5). */
-const CHANGES_PER_TURN = 512;
+const CHANGES_PER_TURN = tunable(512, [8], "collected changes per turn");
 const REST_MS = 4;
 /**
  * After a merge (a manual LevelDB compaction), the collector pauses for at least twice as long as the merge took. This
@@ -125,7 +126,7 @@ export class CollectionPace {
    */
   async #rest(changes: number, tookMs: number, leastMs: number): Promise<void> {
     const leadMs = this.#advanceSchedule(changes);
-    if (this.isUrgent || this.isLate) await nextTurn();
+    if (this.isUrgent || this.isLate) await (simulator?.lag("collecting garbage") ?? nextTurn());
     else await this.#sleep(Math.max(leastMs, Math.min(leadMs, REST_RATIO_MAX * tookMs)));
     this.#workBeganMs = performance.now();
   }

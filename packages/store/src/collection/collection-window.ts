@@ -1,3 +1,4 @@
+import { tunable } from "@raftkv/base";
 import { isPack, packKey, readPacked } from "../disk/packs/change-packs.js";
 import { ChangeRef, PACK_REVISIONS } from "../record/change-ref.js";
 import type { CollectionPace } from "./collection-pace.js";
@@ -9,7 +10,7 @@ import { RecordHeader, damaged } from "../record/record.js";
 import { changesIn, isMark, userKeyOf, revisionOfChange } from "../record/record-keys.js";
 
 /** A window spans up to `removalsMax` × this many revisions. A larger window can delete more packs whole. */
-const REVISIONS_PER_REMOVAL = 256;
+const REVISIONS_PER_REMOVAL = tunable(256, [4]);
 const RECORDS_PER_READ = 64;
 const READ_AHEAD_BYTES = 256 * 1024;
 const NOTED_PACKS_PER_READ = 64;

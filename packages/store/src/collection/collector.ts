@@ -1,3 +1,4 @@
+import { simulator, tunable } from "@raftkv/base";
 import { performance } from "@raftkv/base/timers";
 import type { Checkpoint } from "../checkpoint/checkpoint-file.js";
 import { CollectionDue } from "./collection-due.js";
@@ -18,7 +19,7 @@ import type { RevisionPins } from "../read/revision-pins.js";
 import { asError } from "../bytes/errors.js";
 
 /** Limits the deleted keys per window, because all their tombstones are removed in one event-loop turn. */
-const TOMBSTONES_PER_STEP = 4_096;
+const TOMBSTONES_PER_STEP = tunable(4_096, [1]);
 /** With less free space than this, a node may be refusing writes until the collector has freed some (W15). */
 const URGENT_BYTES = 128 * 1024 * 1024;
 /** The collector has lost ground once runs that follow each other without a break have grown by this factor. */
@@ -306,6 +307,7 @@ export class Collector {
       await this.#remove(batch);
       if (this.#stopped || pins.hasSnapshot) return false;
     }
+    simulator?.mark("the collector merges a range of history");
     await (database.upkeep?.rewrite({ smallest: gte, largest: lt }) ?? database.mergeChanges(gte, lt));
     return true;
   }
@@ -340,6 +342,7 @@ export class Collector {
       // `removals` may have returned early because of the stop, so the window must not count as complete.
       if (this.#stopped) return;
       this.#nextWindowKey = window.collected < to ? window.next : null;
+      simulator?.mark("a window of the collector ends early", window.collected < to);
       this.#collected = window.collected;
     } finally {
       await window.close();
@@ -381,6 +384,7 @@ export class Collector {
     const batch = database.batch();
     for (const name of collectable) batch.del(latestKey(Buffer.from(name, "latin1")));
     collectable.clear();
+    simulator?.mark("the collector removes tombstones");
     await queue.writeAside(batch, true);
   }
 

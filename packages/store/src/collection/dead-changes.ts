@@ -1,3 +1,4 @@
+import { simulator } from "@raftkv/base";
 import { firstOfPack, packKey } from "../disk/packs/change-packs.js";
 import { ChangeRef, PACK_REVISIONS } from "../record/change-ref.js";
 import type { CollectionPace } from "./collection-pace.js";
@@ -189,6 +190,10 @@ export class DeadChanges {
       else liveChanges.push(pack.subarray(at, ref.to));
     }
     if (deadKeys.length === 0) return;
+    simulator?.mark(
+      "the collector rewrites a pack",
+      liveChanges.length > 0 && liveChanges.length <= deadKeys.length,
+    );
     if (liveChanges.length === 0) removals.del(key);
     else if (liveChanges.length <= deadKeys.length) removals.put(key, Buffer.concat(liveChanges));
     else for (const deadKey of deadKeys) removals.put(deadKey, MARK);

@@ -1,10 +1,11 @@
+import { tunable } from "@raftkv/base";
 import { invariant } from "../bytes/errors.js";
 import type { PinnedFiles } from "../disk/pinned-files.js";
 import type { Position } from "../record/position.js";
 import { encodeCopyChunk } from "./copy-chunk.js";
 
 /** Larger pieces are hardly faster, and would hold up the other messages of their connection on a thin link. */
-const PIECE_BYTES = 256 * 1024;
+const PIECE_BYTES = tunable(256 * 1024, [512, 4_096]);
 /** A read lasts several turns of a busy event loop, so this many run at once. */
 const READS_AHEAD = 8;
 

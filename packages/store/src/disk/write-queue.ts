@@ -1,3 +1,4 @@
+import { tunable } from "@raftkv/base";
 import { clearTimeout, setTimeout, type Timer } from "@raftkv/base/timers";
 import { barrierKey } from "./packs/change-packs.js";
 import type { ChangeRef } from "../record/change-ref.js";
@@ -11,12 +12,12 @@ import type { Mark } from "./pending-batch.js";
  * An unsynced batch is written once it reaches this size or this age. Batching pays off because starting a write takes
  * 30 to 60 µs, as long as a dozen puts. Readers do not notice the delay, because the changes are in memory.
  */
-const WRITE_BYTES_MIN = 256 * 1024;
+const WRITE_BYTES_MIN = tunable(256 * 1024, [1, 256]);
 const WRITE_DELAY_MS = 250;
 
 /** Marks are deferred only while no batch has more of them than this. */
-const SPARSE_MARKS_MAX = 256;
-const DEFERRED_MARKS_MAX = 4_096;
+const SPARSE_MARKS_MAX = tunable(256, [2]);
+const DEFERRED_MARKS_MAX = tunable(4_096, [4]);
 
 const NO_BATCH = { put: () => undefined, del: () => undefined, close: () => Promise.resolve() };
 

@@ -1,4 +1,4 @@
-import { asBuffer } from "@raftkv/base";
+import { asBuffer, tunable } from "@raftkv/base";
 import type { KeyRange } from "@raftkv/base";
 import { ImmutableMemtableView, merged } from "./immutable-memtable-view.js";
 import { CHANGE_OVERHEAD_BYTES, ChangeMemory } from "./change-memory.js";
@@ -14,7 +14,7 @@ import type { CheckpointMarks, Version } from "../record/version.js";
 /** The approximate size of a slot (a key's entry in `SortedSlots`), without its key. */
 const SLOT_BYTES = 32;
 /** A flush is requested once scans have skipped this many deletions, which takes much longer than a small flush. */
-const PASSED_DELETIONS_MAX = 500_000;
+const PASSED_DELETIONS_MAX = tunable(500_000, [20, 200]);
 
 /** Holds the changes between two flushes, and a slot for each key that points to its latest change. */
 export class Memtable {

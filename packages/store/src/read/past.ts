@@ -1,4 +1,4 @@
-import { asBuffer } from "@raftkv/base";
+import { asBuffer, tunable } from "@raftkv/base";
 import type { KeyRange } from "@raftkv/base";
 import { CompactedError, FutureRevisionError } from "../bytes/errors.js";
 import { LatestScan } from "../memory/latest-scan.js";
@@ -14,9 +14,9 @@ import type { StoreParts } from "../store-parts.js";
 import { isTimeLeft, scanTurn } from "./scan-turns.js";
 
 /** One page of a scan visits this many keys, or this many bytes of keys and of the values that it keeps. */
-const PAGE_KEYS = 20_000;
+const PAGE_KEYS = tunable(20_000, [3, 8]);
 const PAGE_KEY_BYTES = 512 * 1024;
-const CHANGES_PER_READ = 256;
+const CHANGES_PER_READ = tunable(256, [2]);
 const FIRST_KEY = Buffer.of(0);
 const READ_AHEAD_BYTES = 64 * 1024;
 

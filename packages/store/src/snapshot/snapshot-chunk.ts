@@ -1,3 +1,4 @@
+import { tunable } from "@raftkv/base";
 import { crc32 } from "raft-ts/internal/crc";
 import { readUint32, writeUint32 } from "raft-ts/internal/uint32";
 import { StoreError } from "../bytes/errors.js";
@@ -23,7 +24,7 @@ export const CHUNK_HEADER_BYTES = 20;
 const PLAIN_FORMAT = 1;
 const STAMPED_FORMAT = 2;
 /** A chunk of this size takes 1 to 2 ms to produce or consume (C5). */
-export const CHUNK_BYTES_TARGET = 128 * 1024;
+export const CHUNK_BYTES_TARGET = tunable(128 * 1024, [512, 4_096], "a snapshot's chunk");
 
 const MAGIC = 0x53564b52;
 const CHECKED_FROM = 8;

@@ -1,3 +1,4 @@
+import { simulator } from "@raftkv/base";
 import { checkpointPath, incomingPath, readCheckpointOrDamage } from "../checkpoint/checkpoint-file.js";
 import { StoreCorruptError } from "../bytes/errors.js";
 import { databasePath } from "../disk/generations.js";
@@ -25,6 +26,7 @@ export async function discardSnapshot(directory: string, disk: StoreDisk = REAL_
   const { fileSystem } = disk;
   const incoming = await readCheckpointOrDamage(fileSystem, incomingPath(directory));
   if (incoming === null) return;
+  simulator?.mark("a complete snapshot is discarded");
   await fileSystem.remove(incomingPath(directory));
   // Sync before removing the database. Otherwise a power loss could bring back the checkpoint without its database.
   await fileSystem.syncDirectory(directory);
@@ -55,6 +57,7 @@ export async function settleSnapshot(
   if (beyond) {
     if (incoming instanceof StoreCorruptError) throw incoming;
     if (incoming?.index === base.index && incoming.term === base.term) {
+      simulator?.mark("a start completes the installation of a snapshot");
       await installSnapshot(directory, disk);
       return true;
     }

@@ -1,5 +1,6 @@
 // A snapshot has three sources. LevelDB has the lease index (`ATTACHED`) and the history (`CHANGE`). The sorted tables
 // and the memtables have each key's latest version (`LATEST`).
+import { tunable } from "@raftkv/base";
 import { nextTurn } from "@raftkv/base/timers";
 import type { Database, DatabaseIterator, LatestRecords } from "../disk/database.js";
 import type { EmptyRevisions } from "../check/empty-revisions.js";
@@ -27,7 +28,7 @@ import { CHUNK_BYTES_TARGET, RecordsBody } from "./snapshot-chunk.js";
 const LEVEL_RANGE = { gte: ALL_ATTACHED.gte, lt: LATEST_BEGIN, reverse: false } as const;
 /** Skipping this many removals blocks the event loop for about a millisecond (C5). */
 const REMOVALS_PER_TURN = 4_096;
-const RECORDS_PER_CHUNK_MAX = 4_096;
+const RECORDS_PER_CHUNK_MAX = tunable(4_096, [8, 64]);
 
 /** Whether a snapshot holds the records whose keys start with this byte. */
 export function isSnapshotKind(kind: number | undefined): boolean {

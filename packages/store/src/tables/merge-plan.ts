@@ -1,12 +1,13 @@
+import { tunable } from "@raftkv/base";
 import type { TableSize } from "./table-writer.js";
 
 /** Tables are grouped into tiers by size. This many tables in one tier trigger a merge. */
-const FAN_IN = 8;
+const FAN_IN = tunable(8, [2, 3]);
 /** The maximum table size in the first tier. Each further tier is FAN_IN times larger. */
-const FIRST_TIER_BYTES = 4 * 1024 * 1024;
+const FIRST_TIER_BYTES = tunable(4 * 1024 * 1024, [256, 1_024]);
 
 /** All tables are merged once the removals (tombstones) reach both this count and this share of all entries. */
-const REMOVALS_MIN = 10_000;
+const REMOVALS_MIN = tunable(10_000, [2]);
 const REMOVALS_PART = 1 / 4;
 
 /** The tables to merge, as indexes [from, to) into the newest-first list. */

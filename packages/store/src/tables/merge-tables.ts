@@ -1,3 +1,4 @@
+import { tunable } from "@raftkv/base";
 import { performance } from "@raftkv/base/timers";
 import type { FileSystem } from "../disk/file-system.js";
 import { TableCursor } from "./cursor.js";
@@ -10,7 +11,7 @@ import { TableWriter } from "./table-writer.js";
 import type { TableSize } from "./table-writer.js";
 
 /** Merging this many entries blocks the event loop for about a quarter of a millisecond (C5). */
-const ENTRIES_PER_TURN = 512;
+const ENTRIES_PER_TURN = tunable(512, [8]);
 /** A merge with an `EntryFiller` may wait for the disk at each entry, so it also yields once this time has passed. */
 const TURN_MS = 1;
 /** This key sorts after every stored key. */

@@ -1,3 +1,4 @@
+import { simulator, tunable } from "@raftkv/base";
 import type { Span } from "./cursor.js";
 import type { EntryFiller, Filling } from "./merge-tables.js";
 import type { TableSize } from "./table-writer.js";
@@ -6,7 +7,7 @@ export const SCAN_STEPS_PER_ENTRY = 3;
 /** Even a cached value costs as much to look up as this many outdated entries cost to skip. */
 const STEPS_PER_VALUE = 3;
 /** A merge is never triggered by fewer wasted steps than this, however small the tables are. */
-const STEPS_MIN = 100_000;
+const STEPS_MIN = tunable(100_000, [20]);
 
 /**
  * Counts the scan work that merging all tables would save. Each outdated entry that a scan skips is one wasted step,
@@ -46,6 +47,7 @@ export class ScanWaste {
 
   /** Resets the count for a full merge. Returns the key range whose values the merge should inline, if any. */
   take(): Omit<Filling, "bytesMax"> | null {
+    simulator?.mark("wasteful scans cause a merge of tables");
     const filling = this.#filling;
     this.#steps = 0;
     this.#filling = null;

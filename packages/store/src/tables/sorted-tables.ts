@@ -1,3 +1,4 @@
+import { simulator } from "@raftkv/base";
 import { nextTurn } from "@raftkv/base/timers";
 import type {
   DatabaseBatch,
@@ -145,6 +146,10 @@ export class SortedTables implements Records {
     // A crash can leave tables that the manifest does not list.
     for (const name of await fileSystem.list(location)) {
       const number = Number.parseInt(name, 10);
+      simulator?.mark(
+        "a start removes a table that the manifest does not list",
+        isTableName(name) && !livePaths.has(tablePath(location, number)),
+      );
       if (isTableName(name) && !livePaths.has(tablePath(location, number)))
         await fileSystem.remove(tablePath(location, number));
     }
@@ -353,7 +358,12 @@ export class SortedTables implements Records {
       if (spareBytes < 0 && hasPruned) continue;
       if (spareBytes < 0) return;
 
+      simulator?.mark(
+        "a merge of tables drops removals",
+        isLast && sizes.some(({ removals = 0 }) => removals > 0),
+      );
       const filling = fillRequest === null ? null : { ...fillRequest, bytesMax: spareBytes * FILLING_SHARE };
+      simulator?.mark("a merge of tables leaves out the oldest table", !isLast);
       const number = this.#takeNumber();
       const path = tablePath(this.location, number);
       const pause = (): Promise<boolean> => this.#pause(inputs[0] ?? null, isForScans);

@@ -1,3 +1,4 @@
+import { tunable } from "@raftkv/base";
 import { crc32 } from "raft-ts/internal/crc";
 import { StoreCorruptError, StoreError } from "../bytes/errors.js";
 import { BloomFilter } from "./bloom-filter.js";
@@ -6,7 +7,7 @@ import { EntryOffsets } from "./entries.js";
 /** A table has blocks of entries, an index, a Bloom filter and a footer (see docs/internals/storage-format.md). */
 const TABLE_FORMAT = 1;
 /** A block ends once it reaches this size. */
-export const BLOCK_BYTES = 4_096;
+export const BLOCK_BYTES = tunable(4_096, [64, 256]);
 export const CRC_BYTES = 4;
 const MAGIC = "RKVT";
 const FORMAT_AT = 4;

@@ -1,5 +1,5 @@
 import { crc32 } from "raft-ts/internal/crc";
-import { writeVarint } from "@raftkv/base";
+import { tunable, writeVarint } from "@raftkv/base";
 import type { FileSystem, WritableFile } from "../disk/file-system.js";
 import { briefPause } from "../bytes/brief-pause.js";
 import { BloomFilter } from "./bloom-filter.js";
@@ -10,7 +10,7 @@ import { hashKey, sharedBytes } from "./key-order.js";
 import { BLOCK_BYTES, CRC_BYTES, encodeFooter } from "./table-format.js";
 
 /** Blocks are buffered until they reach this size, and then written together. */
-const WRITE_BYTES = 128 * 1024;
+const WRITE_BYTES = tunable(128 * 1024, [256]);
 /** An index entry begins with two varints: the lengths of its separator and of its block. */
 const NUMBERS_BYTES_MAX = 10;
 const BYTES_PER_INDEX_BYTE = 16;

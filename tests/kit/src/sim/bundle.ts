@@ -3,9 +3,11 @@ import { readFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import type { Plugin } from "rolldown";
+import { plantedModules } from "../harness/planted.js";
 
 const COMPILED = /(\/\.checkout\/released\/[^/]+)?\/((?:packages|tests)\/[^/]+)\/dist\/(.*)\.js$/;
 export const ROOT = fileURLToPath(new URL("../../../..", import.meta.url));
+const MARK = /simulator\?\.mark\(\s*"([^"]+)"/g;
 const OURS = /^(?:\.|\/|raft-ts|@raftkv\/)/;
 /** The variables of these modules belong to a process, so each simulated process gets its own copy of the module. */
 export const PER_PROCESS = [
@@ -14,6 +16,8 @@ export const PER_PROCESS = [
 ];
 /** These modules are replaced as a whole. */
 const REPLACED: Readonly<Record<string, string>> = {
+  "packages/base/src/simulation.ts": `export const simulator = __simulator;
+    export const tunable = () => { throw new Error("tunable() must be the value of a module's constant, or of a field in one"); };`,
   // A machine runs one process at a time, so every lock on a file is granted.
   "packages/raft/src/wal/file-lock.ts":
     "export const tryLock = () => true, requireSupportedPlatform = () => {};",
@@ -26,46 +30,26 @@ const REPLACED: Readonly<Record<string, string>> = {
     export const openLocation = (url) => __simulator.bucket().open(url, (code, text) => new BackupError(code, text));`,
 };
 
-/** Changes a source file before it is bundled. Mutants, marks and small thresholds are patches. */
-export interface Patch {
-  /** The path from the root of the checkout. */
-  readonly file: string;
-  /** This text must occur exactly once in the file. */
-  readonly original: string;
-  readonly replacement: string;
-}
-
 /** A script and its source map, in a form that can be sent to a worker thread. */
 export interface Bundle {
   readonly code: string;
   readonly map: string;
+  /** The names of the marks in the sources. */
+  readonly marks: readonly string[];
 }
 
 export interface BundleOptions {
   /** The source file of a module that is to run inside the simulation beside the product. */
   readonly guest?: string | undefined;
-  readonly patches?: readonly Patch[];
+  /** Returns code to add to the end of a source file, which is named by its path from the root of the checkout. */
+  readonly footer?: ((file: string, code: string) => string) | undefined;
   /** The URL of a release's compiled client library, whose sources are then bundled too. */
   readonly released?: string | undefined;
   /** The same for 0.10.0. */
   readonly unsharing?: string | undefined;
 }
 
-/** Returns a message if the patch does not apply to its file, and otherwise null. */
-export function misfitOf(
-  { file, original }: Patch,
-  code = readFileSync(join(ROOT, file), "utf8"),
-): string | null {
-  const count = code.split(original).length - 1;
-  return count === 1 ? null : `${file} has this text ${count} times instead of once: ${original}`;
-}
-
-export async function bundle({
-  guest,
-  patches = [],
-  released,
-  unsharing,
-}: BundleOptions = {}): Promise<Bundle> {
+export async function bundle({ guest, footer, released, unsharing }: BundleOptions = {}): Promise<Bundle> {
   const source = (path: string): string => JSON.stringify(join(ROOT, path));
   const older = Object.entries({ released, unsharing }).flatMap(([name, url]) => {
     const path = url && fileURLToPath(url).replace(/dist\/index\.js$/, "src/index.ts");
@@ -88,11 +72,17 @@ export async function bundle({
     ${older.join("")}
     ${guest === undefined ? "" : `export * as guest from ${source(guest)};`}`;
   // Tests that only share a helper with simulated ones need not load the bundler.
-  const { rolldown } = await import("rolldown");
+  const [{ rolldown }, { withSetters }] = await Promise.all([import("rolldown"), import("./tunables.js")]);
+  const marks = new Set<string>();
+  const prepare = (file: string, code: string): string => {
+    for (const [, name = ""] of code.matchAll(MARK)) marks.add(name);
+    const tuned = code.includes("tunable(") ? withSetters(code) : code;
+    return (PER_PROCESS.includes(file) ? perProcess(tuned) : tuned) + (footer?.(file, code) ?? "");
+  };
   const build = await rolldown({
     input: "\0entry",
     platform: "node",
-    plugins: [fromSources(entry, patches)],
+    plugins: [fromSources(entry, prepare)],
     treeshake: { moduleSideEffects: false },
     transform: { define: { "Math.random": "__simulator.random" } },
     // Warnings fail the build, and a busy machine is enough to cause the one about slow plugins.
@@ -116,17 +106,18 @@ export async function bundle({
     sourcemapExcludeSources: true,
   });
   await build.close();
-  return { code: output[0].code, map: JSON.stringify(output[0].map) };
+  return { code: output[0].code, map: JSON.stringify(output[0].map), marks: [...marks].sort() };
 }
 
-function fromSources(entry: string, patches: readonly Patch[]): Plugin {
+function fromSources(entry: string, prepare: (file: string, code: string) => string): Plugin {
+  const planted = plantedModules();
   return {
     name: "from-sources",
     async resolveId(name, importer) {
       if (name === "\0entry" || name.startsWith("/")) return name;
       if (!OURS.test(name) || name.startsWith("@raftkv/kit")) return { id: name, external: true };
       if (name.startsWith(".")) return join(importer ?? "", "..", name.replace(/\.js$/, ".ts"));
-      // In a mutant's copy of the checkout, the links in node_modules can lead back to the original packages.
+      // In the copy of the checkout that holds drawn mutants, the links in node_modules can lead back to the original packages.
       const [, release = "", folder, path] =
         COMPILED.exec((await this.resolve(name, importer))?.id ?? "") ?? [];
       return folder === undefined ? null : join(ROOT, release, folder, "src", `${path}.ts`);
@@ -136,14 +127,9 @@ function fromSources(entry: string, patches: readonly Patch[]): Plugin {
       if (!id.endsWith(".ts")) return null;
       const file = relative(ROOT, id);
       if (file in REPLACED) return REPLACED[file];
-      let code = readFileSync(id, "utf8").replaceAll("import.meta.url", JSON.stringify(pathToFileURL(id)));
-      for (const patch of patches) {
-        if (patch.file !== file) continue;
-        const misfit = misfitOf(patch, code);
-        if (misfit !== null) throw new Error(misfit);
-        code = code.replace(patch.original, () => patch.replacement);
-      }
-      return PER_PROCESS.includes(file) ? perProcess(code) : code;
+      const url = pathToFileURL(id).href;
+      const code = planted[url] ?? readFileSync(id, "utf8");
+      return prepare(file, code.replaceAll("import.meta.url", JSON.stringify(url)));
     },
   };
 }

@@ -3,6 +3,7 @@ import { SourceMap, createRequire } from "node:module";
 import type { SourceMapPayload } from "node:module";
 import { join } from "node:path";
 import { compileFunction } from "node:vm";
+import type { Simulator, SlowStep, TunableName } from "@raftkv/base";
 import type * as ClientLibrary from "@raftkv/client";
 import type { NodeParts, RunningNode, parseNodeOptions } from "@raftkv/node";
 import type {
@@ -20,8 +21,8 @@ import type { Bundle } from "./bundle.js";
 import { levelFile } from "./modules/level.js";
 import { collectDefaultMetrics, random, workerThreads } from "./modules/others.js";
 import { GLOBALS, PURE, STAND_INS } from "./modules/seams.js";
-import { brokenRelation } from "./positions.js";
-import type { Positions } from "./positions.js";
+import { wait } from "./modules/timers.js";
+import { positionChecks } from "./positions.js";
 import { runChecks } from "./runs.js";
 import type { Bucket } from "./system/bucket.js";
 import { currentProcess, runningWorld } from "./system/world.js";
@@ -64,19 +65,35 @@ interface Exports<Guest> {
 
 /** The product as it runs inside a simulation. Its classes are not those that a test imports from the packages. */
 export interface Product<Guest = unknown> extends Exports<Guest> {
-  /** The constants that a patch has made variable. Each setter chooses a value from a number in [0, 1). */
-  readonly variables: ReadonlyMap<string, (draw: number) => void>;
+  readonly simulator: Simulator;
+  /** One function for each constant that has small values. It chooses the value from a number in [0, 1). */
+  readonly tunables: readonly ((draw: number) => void)[];
   /** Replaces the bundle's positions in a stack trace with those in the source files. */
   locate(stack: string): string;
+}
+
+/** How a test's product differs from the real one. */
+export interface Tuning {
+  /** Other values for some constants. */
+  readonly constants?: Readonly<Partial<Record<TunableName, number>>>;
+  /** Returns the time that a step takes, in the place of the lag that the machine's fault draws. */
+  readonly lagMs?: (step: SlowStep, count: number) => number;
+}
+
+/** The simulator has too little data for an entry to take long, so the fault "lag" adds the time. */
+function machineLagMs(step: SlowStep): number {
+  if (step !== "reading entries" && step !== "applying a change") return 0;
+  return random() < LAG_CHANCE ? random() * currentProcess().machine.applyLagMs : 0;
 }
 
 /** `shared` holds further modules that the bundle's guest imports from outside, by name. */
 export function loadProduct<Guest>(
   { code, map }: Bundle,
   shared: Readonly<Record<string, object>> = {},
+  { constants = {}, lagMs = machineLagMs }: Tuning = {},
 ): Product<Guest> {
   const exports = {} as Exports<Guest>;
-  const variables = new Map<string, (draw: number) => void>();
+  const tunables: ((draw: number) => void)[] = [];
   const modules: Record<string, object> = {
     ...STAND_INS,
     ...shared,
@@ -97,26 +114,29 @@ export function loadProduct<Guest>(
     local: <T>(create: () => T): T => currentProcess().local(create),
     bucket: (): Bucket => currentProcess().world.bucket,
     levelFile,
-    checkPositions,
-    runChecks,
-    lagMs: (): number => (random() < LAG_CHANCE ? random() * currentProcess().machine.applyLagMs : 0),
-    mark: (name: string): void => runningWorld()?.mark(name),
-    variable: (name: string, set: (draw: number) => void): void => void variables.set(name, set),
+    positions: positionChecks,
+    runs: runChecks,
+    lag(step: SlowStep, count = 1): Promise<void> | undefined {
+      const ms = lagMs(step, count);
+      return ms > 0 ? wait(ms) : undefined;
+    },
+    mark(name: string, isReached = true): void {
+      if (isReached) runningWorld()?.mark(name);
+    },
+    tunable:
+      (set: (value: number) => void) =>
+      (real: number, small: readonly number[], name?: TunableName): number => {
+        // Half of all draws keep the real value.
+        if (small.length > 0)
+          tunables.push((draw) => set(small[Math.floor(2 * small.length * draw)] ?? real));
+        return (name && constants[name]) ?? real;
+      },
   };
   const scope = { ...GLOBALS, exports, require, __simulator: simulator };
   // The block lets the bundle declare a name that is also one of the parameters.
   const body = `"use strict"; {${code}\n}`;
   compileFunction(body, Object.keys(scope), { filename: SCRIPT_NAME })(...Object.values(scope));
-  return { ...exports, variables, locate: (stack) => locate(stack, map) };
-}
-
-/** A violation ends the whole run, because a test may expect a node to fail for another reason. */
-function checkPositions(now: Positions, before: Positions = now): Positions {
-  const relation = brokenRelation(now, before);
-  if (relation === null) return now;
-  const { machine, world } = currentProcess();
-  world.fail(new Error(`${machine.name} breaks "${relation}": ${JSON.stringify({ now, before })}`));
-  return now;
+  return { ...exports, simulator, tunables, locate: (stack) => locate(stack, map) };
 }
 
 function locate(stack: string, map: string): string {

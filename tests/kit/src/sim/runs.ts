@@ -1,15 +1,9 @@
 // Every simulated node is held to the invariants of R41. A *run* is one process of a server. The checks watch what
 // reaches Raft, and know which processes really live, so they do not repeat the node's own reasoning.
-import type { Patch } from "./bundle.js";
+import type { RunChecks, RunHello } from "@raftkv/base";
 import type { Process } from "./system/process.js";
 import { currentProcess } from "./system/world.js";
 import type { World } from "./system/world.js";
-
-/** A connection is known by the object that holds its hello. */
-interface Hello {
-  readonly serverId: string;
-  readonly runId: string;
-}
 
 interface Run {
   readonly serverId: string;
@@ -17,8 +11,8 @@ interface Run {
   hasOverlapped: boolean;
   isCopy: boolean;
   /** The connections from the run that was last heard, by server id. */
-  readonly heard: Map<string, Hello[]>;
-  readonly superseded: WeakSet<Hello>;
+  readonly heard: Map<string, RunHello[]>;
+  readonly superseded: WeakSet<RunHello>;
 }
 
 const worlds = new WeakMap<World, Map<Process, Run>>();
@@ -34,8 +28,8 @@ function invariant(holds: boolean, name: string): void {
   if (!holds) world.fail(new Error(`${machine.name} breaks "${name}" (R41)`));
 }
 
-export const runChecks = {
-  started(serverId: string, isCopy: boolean): void {
+export const runChecks: RunChecks = {
+  started(serverId, isCopy) {
     const process = currentProcess();
     const runs = worlds.get(process.world) ?? new Map<Process, Run>();
     for (const other of runs.keys()) if (!other.isAlive) runs.delete(other);
@@ -51,18 +45,18 @@ export const runChecks = {
     for (const run of twins) run.hasOverlapped ||= twins.length > 1;
   },
 
-  copyChanged(isCopy: boolean): void {
+  copyChanged(isCopy) {
     const run = ownRun();
     run.isCopy = isCopy;
     invariant(!isCopy || run.hasOverlapped, "only a run that has lived beside another becomes a copy");
   },
 
-  sent(): void {
+  sent() {
     invariant(!ownRun().isCopy, "a copy sends no frame");
   },
 
-  /** `dialled` is the run at the other end of this node's control lane to the sender's member, if that is up. */
-  heard(hello: Hello, dialled: Hello | undefined): void {
+  heard(hello, presence) {
+    const dialled = presence?.incarnation;
     const { heard, isCopy, superseded } = ownRun();
     invariant(!isCopy, "a copy hears no frame");
     invariant(!superseded.has(hello), "one run counts for each server id");
@@ -74,23 +68,3 @@ export const runChecks = {
     heard.set(hello.serverId, [...known.filter((other) => !superseded.has(other)), hello]);
   },
 };
-
-function before(file: string, original: string, call: string): Patch {
-  const replacement = `__simulator.runChecks.${call}; ${original}`;
-  return { file: `packages/node/src/peer/${file}`, original, replacement };
-}
-
-export const RUN_PATCHES: readonly Patch[] = [
-  before(
-    "transport.ts",
-    "this.#acceptor = new",
-    "started(formation.record.serverId, this.whyClone !== null)",
-  ),
-  before("own-standing.ts", "onCloneChanged?.();", "copyChanged(this.whyClone !== null)"),
-  before("member-lane.ts", "return this.#serving?.send(frame)", "sent()"),
-  before(
-    "transport.ts",
-    "const from = serverId(peer.serverId);",
-    "heard(peer, this.#links.get(peer.name)?.lanes.control.presence.run)",
-  ),
-];

@@ -3,14 +3,12 @@ import type { NodeStatus } from "@raftkv/node";
 import { seeds } from "../seed.js";
 import { until } from "../until.js";
 import { bundle } from "./bundle.js";
-import type { Patch } from "./bundle.js";
+import type { Bundle } from "./bundle.js";
 import { SimulatedCluster } from "./cluster.js";
 import type { SimulatedClusterOptions } from "./cluster.js";
 import { HEALTH, HEALTH_IMPORTS } from "./health.js";
-import { POSITION_PATCHES } from "./positions.js";
 import { loadProduct } from "./product.js";
-import type { Product } from "./product.js";
-import { RUN_PATCHES } from "./runs.js";
+import type { Product, Tuning } from "./product.js";
 import { World } from "./system/world.js";
 import type { Line } from "./system/world.js";
 
@@ -22,13 +20,25 @@ const TEST_MS_MAX = 60 * 60_000;
 type Test = (cluster: SimulatedCluster, leader: NodeStatus) => Promise<void>;
 
 interface Options extends SimulatedClusterOptions {
-  /** Changes to the source, which scale a constant down. Tests that pass the same ones share a bundle. */
-  readonly patches?: readonly Patch[];
+  /** Tests that pass the same object share one loaded product. */
+  readonly tuning?: Tuning;
   /** The source file of a further module, such as `HEALTH`. Its exports become `cluster.product.guest`. */
   readonly guest?: string;
 }
 
-const products = new Map<string, Promise<Product>>();
+const UNTUNED: Tuning = {};
+/** The bundle for each guest, and the products that have been loaded from it. */
+const bundles = new Map<string | undefined, { built: Promise<Bundle>; products: WeakMap<Tuning, Product> }>();
+
+async function productFor({ guest, tuning = UNTUNED }: Options): Promise<Product> {
+  const known = bundles.get(guest) ?? { built: bundle({ guest }), products: new WeakMap() };
+  bundles.set(guest, known);
+  const built = await known.built;
+  const product =
+    known.products.get(tuning) ?? loadProduct(built, guest === HEALTH ? HEALTH_IMPORTS : {}, tuning);
+  known.products.set(tuning, product);
+  return product;
+}
 
 export function formatLine({ atMs, source, text }: Line): string {
   return `${(atMs / 1000).toFixed(4).padStart(9)} s  ${source.padEnd(7)} ${text}`;
@@ -39,17 +49,7 @@ export function formatLine({ atMs, source, text }: Line): string {
  * the cluster, its clients, `until` and `pause`. It must hold for every seed, and `RAFTKV_SEEDS=N` tries N of them.
  */
 export async function simulate(options: Options, test: Test): Promise<void> {
-  // `npm run mutants whole` plants its bugs through this variable.
-  const planted = JSON.parse(process.env["RAFTKV_TEST_PATCHES"] ?? "[]") as Patch[];
-  const { guest, patches = [] } = options;
-  const key = JSON.stringify([guest, patches]);
-  const loading =
-    products.get(key) ??
-    bundle({ guest, patches: [...planted, ...patches, ...POSITION_PATCHES, ...RUN_PATCHES] }).then((built) =>
-      loadProduct(built, guest === HEALTH ? HEALTH_IMPORTS : {}),
-    );
-  products.set(key, loading);
-  const product = await loading;
+  const product = await productFor(options);
   const count = process.env["RAFTKV_SEEDS"]?.trim() || "1";
   if (!/^[1-9]\d*$/.test(count))
     throw new Error(`RAFTKV_SEEDS is "${count}", but must be a whole number from 1`);

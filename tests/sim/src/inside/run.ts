@@ -10,7 +10,7 @@ import { SimulatedLoad } from "./clients.js";
 import { last } from "./faults/fault.js";
 import type { Scene } from "./faults/fault.js";
 import { Ledger } from "./ledger/ledger.js";
-import { reportTo } from "./ledger/probe.js";
+import { probeFor } from "./ledger/probe.js";
 import { checkStamps, readStamps } from "./ledger/replica-stamps.js";
 import { Operator } from "./operator.js";
 import { calmMachine, drawMachine, drawNetwork, drawPlan } from "./plan.js";
@@ -43,11 +43,7 @@ export async function runSeed(
   const world = new World(seed);
   const random = world.random.fork();
   const plan = drawPlan(random.fork(), overrides);
-  const { onlyWith = [] } = overrides;
-  const words = describe(plan).split(/[ ,;]+/);
-  if (onlyWith.length > 0 && !onlyWith.some((all) => all.split("+").every((word) => words.includes(word))))
-    return outcomeOf(world, plan, { seed, operations: 0, judged: {}, failure: null });
-  for (const [, set] of product.variables) set(random.fraction());
+  for (const choose of product.tunables) choose(random.fraction());
   const cluster = new SimulatedCluster(world, product, plan.cluster);
   cluster.login = plan.workloads[0]?.login ?? {};
   drawNetwork(world, random);
@@ -55,7 +51,7 @@ export async function runSeed(
   if (plan.hasPriorities)
     for (const name of cluster.names) cluster.configure(name, { leaderPriority: random.pick([0, 5, 10]) });
   const ledger = new Ledger(world);
-  reportTo(world, ledger);
+  product.simulator.ledger = probeFor(ledger);
   const operator = new Operator(cluster, plan, random.fork());
   const audit = plan.hasBackup ? new BackupAudit(cluster, ledger, operator) : null;
   world.onLine = (line) => {

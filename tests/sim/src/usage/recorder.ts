@@ -1,13 +1,9 @@
 // Builds a simulator that records how its workloads and faults use the client library.
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
-import { ROOT } from "@raftkv/kit/sim";
-import type { Patch } from "@raftkv/kit/sim";
 import { build, loadWithGuest } from "../build.js";
 import type { Outcome, Overrides } from "../outcome.js";
 import type { Owner } from "./surface.js";
 
-/** The patches import the spies under this name. The bundler leaves every name of the kit open. */
+/** The bundled modules import the spies under this name. The bundler leaves every name of the kit open. */
 const SPIES = "@raftkv/kit/spies";
 
 /** The types that have no class, by the calls that return them. */
@@ -46,8 +42,10 @@ export async function buildRecorder(owners: readonly Owner[]): Promise<Recorder>
         Object.defineProperty(from, key, { ...found, [part]: onFunction(call, found[part] as Callable) });
       }
   };
-  const patches = owners.filter(({ name }) => !Object.values(LITERALS).includes(name)).map(patchOf);
-  const product = loadWithGuest(await build(null, patches), { [SPIES]: { onClass, onFunction } });
+  const spied = owners.filter(({ name }) => !Object.values(LITERALS).includes(name));
+  const footer = (path: string, code: string): string =>
+    spied.flatMap((owner) => (owner.file === path ? spyOn(owner, code) : [])).join("");
+  const product = loadWithGuest(await build({ footer }), { [SPIES]: { onClass, onFunction } });
   return {
     run: (seed, overrides) => product.guest.runSeed(product, seed, overrides, () => undefined),
     uses() {
@@ -60,13 +58,12 @@ export async function buildRecorder(owners: readonly Owner[]): Promise<Recorder>
   };
 }
 
-function patchOf({ file, isFunction, name }: Owner): Patch {
-  const code = readFileSync(join(ROOT, file), "utf8");
+function spyOn({ isFunction, name }: Owner, code: string): string {
   const implementer = new RegExp(`class (\\w+) implements ${name}\\b`).exec(code)?.[1] ?? name;
   const spy = isFunction
     ? `${name} = spies${name}.onFunction("${name}", ${name});`
     : `spies${name}.onClass("${name}", ${implementer});`;
-  return { file, original: code, replacement: `${code}import * as spies${name} from "${SPIES}"; ${spy}` };
+  return `import * as spies${name} from "${SPIES}"; ${spy}`;
 }
 
 /** Returns the position of the call. A built-in function, as in `new Map(mirror)`, has none and is passed over. */

@@ -1,3 +1,4 @@
+import { tunable } from "@raftkv/base";
 import { get } from "../../model/operations.js";
 import type { RequestOptions } from "../../options/options.js";
 import type { WatchEvent } from "../../watch/event-batch.js";
@@ -10,8 +11,8 @@ import { isNameInLine } from "../lines.js";
 import type { Line } from "../lines.js";
 import type { Choice } from "./choice.js";
 
-const PAGE_ENTRIES = 512;
-const WINDOW_ENTRIES_MAX = 4_096;
+const PAGE_ENTRIES = tunable(512, [1, 3]);
+const WINDOW_ENTRIES_MAX = tunable(4_096, [2, 6]);
 
 interface Page {
   readonly cursor: string | null;

@@ -1,3 +1,4 @@
+import { tunable } from "@raftkv/base";
 import { keyIdOf } from "../../settings/backup/backup-keys.js";
 import type { BackupKeys } from "../../settings/backup/backup-keys.js";
 import { BackupError } from "../errors.js";
@@ -9,7 +10,7 @@ import type { Kind, Stored } from "./names.js";
 import { seal, unseal } from "./seal.js";
 
 /** The target size of a log object or snapshot part. A new object is started once this size is reached. */
-export const OBJECT_BYTES = 4 * 1024 * 1024;
+export const OBJECT_BYTES = tunable(4 * 1024 * 1024, [256, 2_048], "a backup's object");
 
 /** The object that describes a snapshot. It is written after the parts, and marks the snapshot as complete (B1). */
 export interface Manifest {

@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { simulator } from "@raftkv/base";
 import { delay, performance } from "@raftkv/base/timers";
 import { readClusterFile } from "../../data-dir/records/cluster-file.js";
 import { isWitness } from "../../data-dir/identity.js";
@@ -123,6 +124,7 @@ export class EmptyFounder {
     try {
       const clusters = await catalogOf(destination.location, "recent");
       if (this.#isOver) return null;
+      simulator?.mark("an empty node finds a backup, and joins its cluster", clusters.length > 0);
       if (clusters.length === 0) formation.release(null);
       else if (options.autoRestore === true) return clusters;
       else

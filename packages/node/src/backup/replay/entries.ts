@@ -1,3 +1,4 @@
+import { simulator } from "@raftkv/base";
 import { frameChecksum, readFrames } from "raft-ts";
 import type { Frame } from "raft-ts";
 import { BackupError, isDamage } from "../errors.js";
@@ -62,6 +63,7 @@ export async function* entriesAfter(
         );
     }
     const frames = objectFrames.slice(overlap);
+    simulator?.mark("a replay meets objects of two shippers that overlap", overlap > 1 && at > 0);
     for (const frame of frames) checksums.push(frameChecksum(frame));
     lastIndex += frames.length;
     yield { object, frames };

@@ -1,3 +1,4 @@
+import { simulator } from "@raftkv/base";
 import { clearTimeout, performance, setTimeout } from "@raftkv/base/timers";
 import { LogCorruptError } from "raft-ts";
 import { BackupError, isDamage } from "../errors.js";
@@ -317,6 +318,7 @@ export class Backup {
   async #ship(): Promise<void> {
     const { store } = this.#host.serving;
     if (store === null || (this.#shipper?.shipped ?? Infinity) >= store.applied.index) return;
+    simulator?.mark("a deposed leader ships once more", !this.#host.serving.group.leads);
     this.#last.ship = performance.now();
     await this.#shipper
       ?.ship(store, (object) => (this.#view &&= withLogs(this.#view, [object])))
@@ -421,9 +423,11 @@ export class Backup {
 
   /** Members keep and ship only the entries after the newest snapshot, so those before it must be there first (B4). */
   async #shipUpTo(shipper: Shipper, index: number): Promise<void> {
+    simulator?.mark("a deposed leader finishes its snapshot for the backup", this.#shipper !== shipper);
     const isBehind = (): boolean => (shipper.shipped ?? index) < index;
     while (isBehind() && this.#logTask.running !== null) await this.#logTask.running;
     if (isBehind() && this.#shipper === shipper) await this.#logTask.run(() => this.#ship());
+    simulator?.mark("a snapshot is given up, because the backup lacks the log before it", isBehind());
     if (isBehind())
       throw new BackupError(
         "BACKUP_UNAVAILABLE",

@@ -1,11 +1,12 @@
 // Converts between this member's log and the log objects of the backup.
+import { tunable } from "@raftkv/base";
 import { LogCompactedError, logIndex, readFrames } from "raft-ts";
 import type { Frame, LogWriter } from "raft-ts";
 import { FIRST_GROUP } from "../../group/open-group.js";
 import { OBJECT_BYTES } from "../format/folder.js";
 
 /** This much is read and copied in one event-loop turn (C5). */
-const READ_BYTES = 512 * 1024;
+const READ_BYTES = tunable(512 * 1024, [1, 256]);
 
 export interface Entries {
   readonly pieces: readonly Buffer[];

@@ -1,4 +1,5 @@
 // Deletes the backup's objects that are older than the retention period needs.
+import { simulator } from "@raftkv/base";
 import type { Folder } from "../format/folder.js";
 import { indexOfPart, parseName, sortable } from "../format/names.js";
 import type { Stored } from "../format/names.js";
@@ -50,6 +51,10 @@ export async function prune(
         await requireReadable(folder, kept);
         if (!(await release())) return null;
       }
+      simulator?.mark(
+        "pruning has removed the manifests, and not yet the rest",
+        kind === "parts" && count > 0,
+      );
       await folder.remove(names);
       count += names.length;
     }

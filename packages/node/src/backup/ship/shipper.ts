@@ -1,3 +1,4 @@
+import { simulator, tunable } from "@raftkv/base";
 import { performance } from "@raftkv/base/timers";
 import { readFrames } from "raft-ts";
 import { VERSION } from "../../base/version.js";
@@ -13,7 +14,7 @@ import type { View } from "./view.js";
 
 const SNAPSHOT_EVERY_MS = 24 * 3_600_000;
 /** A smaller log is replayed in seconds, so it is no reason for a snapshot, however small the store. */
-const SNAPSHOT_AFTER_BYTES = 256 * 1024 * 1024;
+const SNAPSHOT_AFTER_BYTES = tunable(256 * 1024 * 1024, [1, 4_096], "log between a backup's snapshots");
 
 /**
  * Uploads ("ships") the leader's applied log entries to the backup, for one term. `adopt` first checks that the backup
@@ -43,6 +44,7 @@ export class Shipper {
     this.#folder = folder;
     this.#serving = serving;
     this.#offsetMs = serving.group.time.nowMs() - performance.now();
+    simulator?.positions.shipsWith(this);
   }
 
   /**
@@ -78,6 +80,7 @@ export class Shipper {
     const isConfirmed = await new Promise<boolean>((resolve) =>
       group.readByMajority({ granted: () => resolve(true), refused: () => resolve(false) }),
     );
+    simulator?.mark("a leader lists the backup, and is not confirmed", !isConfirmed);
     // A follower's read is granted too, even while it lacks entries (R29).
     if (!isConfirmed || !group.leads || group.term !== this.term) return false;
     // A divergence lasts while the other history is there, even if the log has nothing left to compare with it.
@@ -100,6 +103,10 @@ export class Shipper {
    * after a gap, because an earlier leader may still be uploading the snapshot that closes the gap.
    */
   #resumeFrom({ end, highestIndex, lastLog }: View): void {
+    simulator?.mark(
+      "a leader has lost the log that the backup lacks",
+      end !== null && end.index < this.#baseIndex,
+    );
     const resumeIndex = [end?.index ?? 0, highestIndex].find(
       (index) => index > 0 && index >= this.#baseIndex,
     );
@@ -182,6 +189,7 @@ export class Shipper {
       const last = Math.min(...[...ends.keys()].filter((end) => end > (this.shipped ?? 0)));
       const entries = await readEntries(log, first, last);
       if (entries === null) {
+        simulator?.mark("the log is compacted while it is shipped");
         // The entries were compacted. If that took unshipped ones too, shipping must begin anew at a snapshot.
         if (this.shipped < this.#baseIndex || first > this.shipped) this.shipped = null;
         return;

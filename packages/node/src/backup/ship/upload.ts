@@ -1,3 +1,4 @@
+import { simulator, tunable } from "@raftkv/base";
 import { clearTimeout, delay, setTimeout } from "@raftkv/base/timers";
 import type { SnapshotReader } from "@raftkv/store";
 import { VERSION } from "../../base/version.js";
@@ -12,7 +13,7 @@ import { named, newId, partName } from "../format/names.js";
 /** A snapshot has up to thousands of parts, so one failed request must not undo it. */
 const ATTEMPTS = 4;
 /** An open snapshot keeps the store from freeing space, so it is given up if one part takes this long. */
-const PART_MS_MAX = 10 * 60_000;
+const PART_MS_MAX = tunable(10 * 60_000, [1_000]);
 
 export interface Upload {
   readonly folder: Folder;
@@ -46,6 +47,7 @@ export async function upload(
         return await folder.write(name, body);
       } catch (error) {
         if (attempt === ATTEMPTS || (error as BackupError).code !== "BACKUP_UNAVAILABLE") throw error;
+        simulator?.mark("a snapshot's part is sent again");
         await delay(backupEveryMs, { ref: false });
       }
     }
@@ -56,6 +58,7 @@ export async function upload(
     parts.push(name);
     let isGivenUp = false;
     const giveUp = (): void => {
+      simulator?.mark("a snapshot's part takes too long");
       isGivenUp = true;
       reader.close().catch(() => undefined);
     };
@@ -84,6 +87,7 @@ export async function upload(
     await storePart();
     await whenLogged();
   } catch (error) {
+    simulator?.mark("a failed snapshot's parts are removed");
     // The parts would keep a full location full. If they cannot be removed now, pruning removes them later.
     await folder.remove(parts).catch(() => undefined);
     throw error;

@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { simulator } from "@raftkv/base";
 import { fileSystemSpace } from "@raftkv/store";
 import type { FileSystemSpace } from "@raftkv/store";
 import { SPACE } from "../../base/space-level.js";
@@ -354,6 +355,7 @@ export class DiskSpace {
       neededBytes: this.neededBytes + this.#pendingBytes,
     };
     if (this.admits) {
+      simulator?.mark("a full disk has room again");
       logger.info(facts, `writes are accepted again: ${this.#freeBytes} bytes are free in ${directory}`);
       return;
     }

@@ -1,10 +1,11 @@
 import { open, utimes } from "node:fs/promises";
 import { join } from "node:path";
+import { tunable } from "@raftkv/base";
 import type { FileSystems } from "./file-systems.js";
 
 const PROBE_EVERY_TICKS = 200;
 /** A disk hangs after this many ticks without a completed write. One slow sync must not reach the limit. */
-export const STALLED_TICKS = 500;
+export const STALLED_TICKS = tunable(500, [10, 30]);
 
 interface Probe {
   readonly folder: string;

@@ -9,6 +9,7 @@
 //
 // A cancelled install, or a snapshot that is damaged too, leads back to `fetching`. Damage is fatal after `healingsMax`
 // healings, or if no other member has data. Nor does the node wait for ever beside a store that it can read again (S23).
+import { simulator, tunable } from "@raftkv/base";
 import { StoreCorruptError, StoreFailedError, hasPassed, isUnreadable, levelFailure } from "@raftkv/store";
 import { logIndex } from "raft-ts";
 import type { LogBase, LogIndex, Raft, RaftEvent, ServerId } from "raft-ts";
@@ -24,7 +25,7 @@ import type { LogProposal } from "../writes/log-proposal.js";
 import { removeDamageNote, saveDamageNote } from "./damage-note.js";
 import { Sources } from "./sources.js";
 
-const REMIND_MS = 30_000;
+const REMIND_MS = tunable(30_000, [1_000]);
 const REREAD_MS = 10_000;
 const NOTE_AGAIN_MS = 250;
 /**
@@ -134,6 +135,7 @@ export class Healing {
       onFailed(failure);
       return true;
     }
+    simulator?.mark("a running node finds its store damaged");
     step({ kind: "storeDamaged" });
     onBegun();
     return true;
@@ -213,6 +215,7 @@ export class Healing {
     this.#state = { name: "intact" };
     step({ kind: "storeRestored", index });
     applier.resume(index);
+    simulator?.mark("a store heals");
     const tookMs = Math.round(performance.now() - this.#beganMs);
     logger.info({ index, tookMs }, `the store is whole again at index ${index}, after ${tookMs} ms`);
   }
@@ -229,6 +232,7 @@ export class Healing {
     snapshots.storeDamaged();
     if (damage.expected === OUTDATED) {
       logger.warn(`this node does not serve for now: ${this.reason}`);
+      simulator?.mark("a full member gives up its outdated store");
       // This also runs after a restart, and then finishes a deletion that was interrupted.
       replica.discard(this.#suspended).then(() => snapshots.retry(), this.#options.onFailed);
       return;

@@ -1,3 +1,4 @@
+import { simulator } from "@raftkv/base";
 import {
   StoreCorruptError,
   levelFailure,
@@ -37,6 +38,7 @@ export async function openReplica(options: OpenReplicaOptions): Promise<Replica>
     const damage = levelFailure(directory, error);
     if (!(damage instanceof StoreCorruptError) || !mayHeal || logBase === null) throw error;
     const { generation = 0, index = 0 } = (await peekCheckpoint(directory).catch(unlessDamage)) ?? {};
+    simulator?.mark("a node starts with a damaged store");
     options.runMark.beginUnopened();
     const known = { damage, generation, appliedIndex: Math.max(index, logBase.index) };
     return Replica.unopened(directory, storeOptions, known, logFormat);
@@ -50,6 +52,7 @@ async function openIntact(options: OpenReplicaOptions): Promise<Replica> {
   const generation = (await peekCheckpoint(directory))?.generation ?? null;
   // A note applies to one generation of the store. The note of a store that was replaced reads as null, and is removed.
   const noted = readDamageNote(directory, generation);
+  simulator?.mark("a start finds the note of an earlier damage", noted !== null);
   if (noted === null) removeDamageNote(directory);
   else if (mayHeal) throw noted;
   await options.runMark.begin(options.logger);

@@ -6,11 +6,12 @@
 //                        it is `disconnected`                          free
 //   asked or streaming   it refuses, or on `reset`                     free
 //                        it stays silent, and `next` chooses anew      asked, or free
+import { simulator, tunable } from "@raftkv/base";
 import type { ServerId } from "raft-ts";
 import { senderTimeoutMs } from "../snapshot/sender-timeout.js";
 
 /** A member that has not started streaming within this time may be down. */
-const ANSWER_MS = 2_000;
+const ANSWER_MS = tunable(2_000, [500]);
 /** The shortest time between requests, so that repeated refusals do not cause a busy loop. */
 const PAUSE_MS = 200;
 /** The idle timeout grows to at most this multiple of its setting. */
@@ -56,6 +57,7 @@ export class Sources {
     const chosen = untriedMembers.find((member) => member === leader) ?? untriedMembers[0] ?? null;
     if (chosen !== null) this.#tried.add(chosen);
     this.#state = chosen === null ? FREE : { name: "asked", member: chosen };
+    simulator?.mark("a healing node asks a second member", this.#tried.size > 1);
     this.#askedMs = nowMs;
     this.#giveUpAtMs = nowMs + ANSWER_MS;
     return chosen;

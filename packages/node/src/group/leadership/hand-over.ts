@@ -1,3 +1,4 @@
+import { simulator } from "@raftkv/base";
 import type { ServerId } from "raft-ts";
 
 /** The pause between transfers doubles each time, so two nodes with full disks do not keep trading leadership. */
@@ -29,6 +30,7 @@ export class HandOver {
     if (nowMs < this.#nextMs || !this.#group.leads) return false;
     this.#nextMs = nowMs + this.#pauseMs;
     this.#pauseMs = Math.min(this.#pauseMs * 2, PAUSE_MS.last);
+    simulator?.mark("a leader with a full or stalled disk hands over");
     this.#group.handOver(to);
     return true;
   }

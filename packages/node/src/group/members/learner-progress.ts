@@ -1,3 +1,4 @@
+import { tunable } from "@raftkv/base";
 import type { ServerId } from "raft-ts";
 import type { MembersView } from "./view.js";
 
@@ -10,7 +11,7 @@ const CHECKS = 5;
  * The second rule: a learner keeps up if it is at most `lagMax` entries behind at this many checks in a row. A learner
  * on a slow link needs this rule, because it always lags slightly and never satisfies the first.
  */
-const CHECKS_NEAR = 50;
+const CHECKS_NEAR = tunable(50, [1, 3]);
 
 interface LastCheck {
   readonly lastIndex: number;

@@ -1,3 +1,4 @@
+import { simulator } from "@raftkv/base";
 import type { LeaderHint, MemberInfo, MembersChange } from "@raftkv/protocol";
 import { DEFAULT_RAFT_LIMITS } from "raft-ts";
 import type {
@@ -333,6 +334,7 @@ export class Members {
       else request.requester?.refused(committedTerm === null ? OUTCOME_UNKNOWN : notLeader(leader()));
     } else if (!raft.isLeader) {
       this.#active = null;
+      simulator?.mark("a leader is deposed during a change of members");
       request.requester?.refused(request.entry === null ? notLeader(leader()) : OUTCOME_UNKNOWN);
     }
   }
@@ -381,6 +383,7 @@ export class Members {
     const operation = this.#automatic.next(this.#view());
     if (operation === null) return;
     if (operation.kind === "replace") this.#options.onReplacing(operation.name);
+    simulator?.mark("a learner is promoted", operation.kind === "promote");
     this.#queue.push({ operation, requester: null, removesItself: false });
   }
 }

@@ -1,3 +1,4 @@
+import { simulator } from "@raftkv/base";
 import { MEMBERS_MAX } from "@raftkv/protocol";
 import type { MembersChange } from "@raftkv/protocol";
 import { majority } from "raft-ts";
@@ -89,6 +90,7 @@ function bind({ client, id, peer }: Binding, entry: MemberEntry | null, view: Me
       "UNAVAILABLE",
       `${entry.name} does not support the log format, or the format is about to change`,
     );
+  simulator?.mark("a new member becomes a learner");
   const change: MemberChange = { kind: "addLearner", id, witness: entry.witness };
   return changeTo([change], withEntry(view.directory, { ...entry, id, client }));
 }
@@ -134,6 +136,7 @@ function remove({ force, name, serverId }: Remove, entry: MemberEntry | null, vi
     const voters = configuration.voters.filter((voter) => voter !== id);
     const risk = riskOf(voters, witnesses(view), force, view);
     if (risk !== null) return refused("QUORUM_AT_RISK", risk);
+    simulator?.mark("a leader hands over in order to be removed", id === own);
     if (id === own) return { kind: "handOver" };
   }
   return changeTo([{ kind: "remove", id }], {
@@ -159,7 +162,9 @@ function replace(entry: MemberEntry, serverId: string | null, view: MembersView)
   }
   const refusal = obstacleToReplacing(entry, view);
   if (refusal !== null) return { kind: "refused", refusal };
+  simulator?.mark("a leader removes a voter that is to be replaced", isVoter);
   const vacantEntry = { ...entry, id: null, client: null, willVote: isVoter || entry.willVote };
+  simulator?.mark("a new server is replaced before it has its vote", !isVoter);
   const removed = [...directory.removed, id].slice(-REMOVED_MAX);
   return changeTo([{ kind: "remove", id }], { ...withEntry(directory, vacantEntry), removed });
 }

@@ -1,3 +1,4 @@
+import { tunable } from "@raftkv/base";
 import { LogCompactedError, LogRangeError, WalClosedError, invariant, logIndex } from "raft-ts";
 import type { AppendRequest, Frame, GroupId, LogIndex, LogWriter, Message, Raft, ServerId } from "raft-ts";
 import { encodePeerFrameUncopied, peerMessageToWire } from "@raftkv/protocol/peer";
@@ -14,9 +15,9 @@ const FRAME_BYTES_TARGET = 1024 * 1024;
  * One read of the log takes up to this much, for as many queued appends. Each read lasts several turns of a busy event
  * loop, so with a read for each append a follower would fall further behind under large writes.
  */
-const READ_BYTES_MAX = 8 * 1024 * 1024;
+const READ_BYTES_MAX = tunable(8 * 1024 * 1024, [1, 512]);
 /** Each entry is verified, so the read-ahead is also limited by their number (C5). */
-const READ_ENTRIES_MAX = 4_096;
+const READ_ENTRIES_MAX = tunable(4_096, [1, 3]);
 const NO_ENTRIES = Buffer.alloc(0);
 
 export interface OutgoingOptions {

@@ -1,4 +1,5 @@
 import { randomInt } from "node:crypto";
+import { simulator } from "@raftkv/base";
 import type { SurveyMessage, SurveyResponse } from "@raftkv/protocol/peer";
 import type { Applied } from "@raftkv/store";
 import { logIndex } from "raft-ts";
@@ -93,6 +94,7 @@ export class AppliedSurvey {
     const index = applied()?.index ?? -1;
     const wouldFail = (member: ServerId): boolean =>
       !mayAsk(member) || (this.#responses.get(member)?.index ?? 0) > index;
+    simulator?.mark("R29: a member cannot be asked", !others.every(mayAsk));
     if (others.some(wouldFail)) return;
     for (const member of others) send(member, { kind: "surveyRequest", group, round: this.#nextRound });
     this.#nextRound += 1;
@@ -104,6 +106,13 @@ export class AppliedSurvey {
     if (message.kind === "surveyRequest") {
       const status = raftStatus();
       const index = this.#appliedUpperBound(status);
+      simulator?.mark(
+        "R29: a member reports its first read index instead of its applied index",
+        index !== null &&
+          index === this.#firstReadIndex &&
+          index > (this.#options.applied()?.index ?? Infinity),
+      );
+      simulator?.mark("R29: a member cannot report yet", index === null);
       if (index !== null)
         send(from, { kind: "surveyResponse", group, round, term: status.currentTerm, index });
     } else if (round >= (this.#responses.get(from)?.round ?? this.#firstRound) && round < this.#nextRound) {
@@ -117,6 +126,7 @@ export class AppliedSurvey {
     const applied = this.#options.applied();
     const { currentTerm: term, leader } = status;
     if (applied === null || (this.#appliedUpperBound(status) ?? Infinity) > applied.index) return null;
+    simulator?.mark("R29: a read waits for an entry of the current term", applied.term !== term);
     // The survey must not miss a new member that this server does not know yet. An earlier leader cannot have sent
     // such a member entries beyond this store's, because the store has already applied an entry of the current term. If
     // the current leader has added a member, the leader responds with at least the index of that change, so the loop
@@ -126,6 +136,14 @@ export class AppliedSurvey {
     let round = Infinity;
     for (const member of this.#others(status)) {
       const response = this.#responses.get(member);
+      simulator?.mark(
+        "R29: a read waits because a member is ahead",
+        response?.term === term && response.index > applied.index,
+      );
+      simulator?.mark(
+        "R29: a report belongs to another term",
+        response !== undefined && response.term !== term,
+      );
       if (response === undefined || response.term !== term || response.index > applied.index) return null;
       round = Math.min(round, response.round);
     }

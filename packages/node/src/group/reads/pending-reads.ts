@@ -1,3 +1,4 @@
+import { simulator } from "@raftkv/base";
 import { ByNumber } from "@raftkv/protocol";
 import type { SurveyMessage } from "@raftkv/protocol/peer";
 import type { LogIndex, ReadGrant, ServerId } from "raft-ts";
@@ -192,6 +193,7 @@ export class PendingReads {
     }
     for (const { reads } of this.#awaitingApply) takeLate(reads, nowMs, late);
     this.#awaitingApply = this.#awaitingApply.filter(({ reads }) => reads.length > 0);
+    simulator?.mark("R18: a read waits until its deadline", late.length > 0);
     for (const read of late) read.refused(true);
   }
 
@@ -241,6 +243,15 @@ export class PendingReads {
       round <= outcome.round && grant.term === outcome.term;
     const readyBatches = this.#awaitingApply.filter(isCovered);
     this.#awaitingApply = this.#awaitingApply.filter((batch) => !isCovered(batch));
+    simulator?.mark("R29: a read is answered early", readyBatches.length > 0);
+    simulator?.mark(
+      "R29: a range or a transaction is answered early",
+      readyBatches.some(({ reads }) => reads.some(({ subject }) => subject?.key === undefined)),
+    );
+    simulator?.mark(
+      "R29: a read waits for a later round",
+      this.#awaitingApply.some(({ round }) => round > outcome.round),
+    );
     for (const batch of readyBatches) this.#grant(batch.grant, batch.reads);
   }
 
@@ -253,6 +264,8 @@ export class PendingReads {
     return {
       isValid: () => {
         const holds = this.#leaseHolds(grant);
+        simulator?.mark("R19: a read is answered under a lease", holds);
+        simulator?.mark("R19: a lease ends during a read", !holds);
         if (!holds) this.#leaseEndedCount += 1;
         return holds;
       },

@@ -1,8 +1,9 @@
+import { tunable } from "@raftkv/base";
 import { performance } from "@raftkv/base/timers";
 import type { Store } from "@raftkv/store";
 
 /** A client that has read within this time is likely to read again. */
-export const READERS_MS = 1_000;
+export const READERS_MS = tunable(1_000, [0, 50]);
 
 interface WatchedReplica {
   readonly store: Pick<Store, "onChanges"> | null;

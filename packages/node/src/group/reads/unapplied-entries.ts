@@ -1,6 +1,6 @@
 import { byteString, parseChunkKey } from "@raftkv/protocol";
 import { decode } from "@raftkv/fsm";
-import { isSingleKey } from "@raftkv/base";
+import { isSingleKey, simulator, tunable } from "@raftkv/base";
 import type { Command, Op } from "@raftkv/fsm";
 import type { KeyRange } from "@raftkv/protocol";
 import type { Store } from "@raftkv/store";
@@ -8,7 +8,7 @@ import { logIndex } from "raft-ts";
 import type { Frame, LogIndex } from "raft-ts";
 
 /** The most bytes of entries decoded at a time, which takes a millisecond or two (C5). */
-const DECODE_BYTES_MAX = 256 * 1024;
+const DECODE_BYTES_MAX = tunable(256 * 1024, [1, 256]);
 /** Commands that change no key and make no revision unreadable. */
 const HARMLESS: ReadonlySet<(Command | Op)["kind"]> = new Set([
   "get",
@@ -75,11 +75,25 @@ export class UnappliedEntries {
     if (!this.#decodeUpTo(index)) return null;
     const changes = this.#changes;
     return (subject) => {
-      if (subject === null || changes.isUnknown) return false;
+      if (subject === null) return false;
+      simulator?.mark("R28: a read waits for an entry with unknown effects", changes.isUnknown);
+      if (changes.isUnknown) return false;
       const { key, revision } = subject;
-      if (revision !== 0) return revision <= store.revision && !changes.compacts;
+      if (revision !== 0) {
+        const isReadable = revision <= store.revision && !changes.compacts;
+        simulator?.mark("R28: a read at a revision is answered early", isReadable);
+        simulator?.mark("R28: a read waits for its revision", revision > store.revision);
+        simulator?.mark("R28: a read at a revision waits for a compaction", changes.compacts);
+        return isReadable;
+      }
+      simulator?.mark("R28: a get waits for a change of its key", key !== undefined && changes.has(key));
       if (key === undefined || changes.has(key)) return false;
-      return !changes.endsLeases || !changes.endsLease(leaseOf(store, key));
+      simulator?.mark("R28: a get is answered early", !changes.endsLeases);
+      if (!changes.endsLeases) return true;
+      const endsOwnLease = changes.endsLease(leaseOf(store, key));
+      simulator?.mark("R28: a get passes the end of another key's lease", !endsOwnLease);
+      simulator?.mark("R28: a get waits for the end of its key's lease", endsOwnLease);
+      return !endsOwnLease;
     };
   }
 
@@ -87,6 +101,10 @@ export class UnappliedEntries {
   #decodeUpTo(index: LogIndex): boolean {
     const changes = this.#changes;
     if (index <= changes.lastIndex) return true;
+    simulator?.mark(
+      "R28: a read waits for entries that are not committed here",
+      index > this.#options.commitIndex(),
+    );
     // A follower's entries beyond its commit index may still be replaced.
     if (index > this.#options.commitIndex()) return false;
     const frames = this.#options.cached(
@@ -95,6 +113,11 @@ export class UnappliedEntries {
       DECODE_BYTES_MAX,
     );
     for (const frame of frames ?? []) changes.add(frame);
+    simulator?.mark("R28: a read waits for entries that are not in memory", frames === null);
+    simulator?.mark(
+      "R28: the entries take several ticks to decode",
+      frames !== null && index > changes.lastIndex,
+    );
     return index <= changes.lastIndex;
   }
 }

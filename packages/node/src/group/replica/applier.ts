@@ -1,3 +1,4 @@
+import { simulator, tunable } from "@raftkv/base";
 import type { CommandResult, StateMachine } from "@raftkv/fsm";
 import { LogCompactedError, LogRangeError, logIndex } from "raft-ts";
 import type { Frame, GroupId, IndexRange, LogIndex, LogWriter, Term } from "raft-ts";
@@ -7,15 +8,15 @@ import type { CatchUpLimits } from "./catch-up-limits.js";
 /** A read of the disk lasts several turns of a busy event loop, so it fetches several batches of large entries. */
 const READ_BYTES_MAX = 4 * 1024 * 1024;
 /** Each entry is verified, so a read is also limited by their number (C5). */
-const READ_ENTRIES_MAX = 4_096;
+const READ_ENTRIES_MAX = tunable(4_096, [1, 3]);
 /**
  * When no client is waiting, entries are collected until there are this many or `LAZY_BATCH_MS` has passed. Small
  * batches cost about 50% more per entry, because each batch starts with cold CPU caches.
  */
-const LAZY_BATCH_ENTRIES = 128;
+const LAZY_BATCH_ENTRIES = tunable(128, [2, 8]);
 const LAZY_BATCH_MS = 25;
 /** Small entries can have large results, so a batch also ends when its results reach this size (C7). */
-const ANSWER_BYTES_MAX = 4 * 1024 * 1024;
+const ANSWER_BYTES_MAX = tunable(4 * 1024 * 1024, [1, 512]);
 
 export interface ApplierOptions {
   readonly group: GroupId;
@@ -57,6 +58,7 @@ export interface Applies {
    * this before writing the snapshot's base to the log, because that write removes the earlier entries.
    */
   suspend(): Promise<void>;
+  readonly isSuspended: boolean;
   /** Continues after a snapshot that covers the log up to `index`. */
   resume(index: LogIndex): void;
   stop(): Promise<void>;
@@ -135,8 +137,12 @@ export class Applier implements Applies {
     return this.#whenIdle();
   }
 
+  get isSuspended(): boolean {
+    return this.#suspensions > 0;
+  }
+
   get #isStoppedOrSuspended(): boolean {
-    return this.#stopped || this.#suspensions > 0;
+    return this.#stopped || this.isSuspended;
   }
 
   #stopTimer(): void {
@@ -175,6 +181,8 @@ export class Applier implements Applies {
 
   async #applyNext(): Promise<void> {
     const { limits } = this.#options;
+    const readLag = simulator?.lag("reading entries");
+    if (readLag !== undefined) await readLag;
     const frames = await this.#read();
     if (frames === null) return;
     // The state machine may stop early, at `ANSWER_BYTES_MAX`. It returns one result for each entry that it applied.
@@ -189,6 +197,8 @@ export class Applier implements Applies {
       const startMs = performance.now();
       const results = await this.#options.machine().apply(batch, ANSWER_BYTES_MAX);
       this.#options.onTook(performance.now() - startMs);
+      const reportLag = simulator?.lag("reporting results", results.length);
+      if (reportLag !== undefined) await reportLag;
       this.#reportApplied(frames.slice(at, at + results.length), results);
       at += results.length;
       // Let the replies go out before producing more results.
@@ -225,7 +235,7 @@ export class Applier implements Applies {
       return frames;
     } catch (error) {
       const isGone = error instanceof LogCompactedError || error instanceof LogRangeError;
-      if (isGone && this.#suspensions > 0) return null;
+      if (isGone && this.isSuspended) return null;
       throw error;
     }
   }

@@ -1,4 +1,5 @@
 import { isUtf8 } from "node:buffer";
+import { tunable } from "@raftkv/base";
 import type { KeysPart } from "@raftkv/store";
 
 /**
@@ -6,13 +7,16 @@ import type { KeysPart } from "@raftkv/store";
  * garbage-collected during a check, so the replicas of a large store are compared one key range ("part") at a time. A
  * new raftkv version may change these limits, since only members of the same version compare hashes.
  */
-export const PART_LIMITS: Omit<KeysPart, "start"> = { keysMax: 100_000, bytesMax: 256 * 1024 * 1024 };
+export const PART_LIMITS: Omit<KeysPart, "start"> = {
+  keysMax: tunable(100_000, [5, 30]),
+  bytesMax: 256 * 1024 * 1024,
+};
 
 /**
  * A round of checks, which covers all keys, reads at most about this many values. Each value needs a random read, which
  * costs thirty times as much as reading a key with its revisions. Reading all values of a large store would take a day.
  */
-const VALUES_PER_ROUND = 1_000_000;
+const VALUES_PER_ROUND = tunable(1_000_000, [10]);
 
 /**
  * Returns which values the check at `index` reads in a store of `keys` keys. The values are divided into `of` samples,

@@ -1,3 +1,4 @@
+import { simulator, tunable } from "@raftkv/base";
 import type { HashPoint } from "@raftkv/fsm";
 import { encodeStateHash } from "@raftkv/protocol/peer";
 import type { PackedFrame } from "@raftkv/protocol";
@@ -13,7 +14,7 @@ import { FIRST_KEY, valuesOf, whereOf } from "./checked-part.js";
 import { Reports, dataMembers, dataVoters } from "./hash-reports.js";
 
 /** The interval for requesting missing hashes. A member may still be hashing, or its message may have been lost. */
-const ASK_AGAIN_MS = 2_000;
+const ASK_AGAIN_MS = tunable(2_000, [200]);
 /** A diverged replica sends its hash this many times, `LAST_HASH_EVERY_MS` apart, before it goes silent. */
 const LAST_HASH_SENDS = 6;
 const LAST_HASH_EVERY_MS = 500;
@@ -159,6 +160,7 @@ export class HashChecks {
       previous?.isAgreed === true && previous.next !== null && Buffer.compare(previous.next, start) === 0;
     this.#isRoundClean = start.length === 0 || (this.#isRoundClean && continuesRound);
     const check = { index: logIndex(point.index), hash: null, next: null, where: "", isAgreed: false };
+    simulator?.mark("a hash check covers a later part of the keys", continuesRound);
     this.#latestCheck = check;
     this.#hashAndCompare(point, check).catch((error: unknown) => this.#hashingFailed(check, error));
   }
@@ -181,6 +183,7 @@ export class HashChecks {
     const hashByServer = this.#reports.at(check.index);
     const missing = this.#others().filter((server) => !hashByServer.has(server));
     this.#askedMs = nowMs;
+    simulator?.mark("a member asks again for a missing hash", missing.length > 0);
     this.#sendHash(missing, check.index, check.hash, true);
   }
 

@@ -34,6 +34,8 @@ export class WitnessApplier implements Applies {
 
   async suspend(): Promise<void> {}
 
+  readonly isSuspended = false;
+
   resume(index: LogIndex): void {
     this.#appliedIndex = logIndex(Math.max(this.#appliedIndex, index));
   }

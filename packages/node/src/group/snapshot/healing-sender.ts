@@ -1,3 +1,4 @@
+import { simulator } from "@raftkv/base";
 import type { LogBase, LogIndex, ServerId } from "raft-ts";
 import { SnapshotSender } from "./sender.js";
 import type { SnapshotSenderOptions } from "./sender.js";
@@ -57,6 +58,7 @@ export class HealingSender {
   }
 
   #decline(to: ServerId): void {
+    simulator?.mark("a member refuses a snapshot to a healing node");
     this.#options.send(to, { kind: "declined", term: HEALING_TERM });
   }
 }

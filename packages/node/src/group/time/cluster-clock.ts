@@ -1,3 +1,4 @@
+import { simulator } from "@raftkv/base";
 import { CLOCK_TOLERANCE_MS } from "@raftkv/fsm";
 import type { ClockMessage } from "@raftkv/protocol/peer";
 import type { Configuration, GroupId, ServerId } from "raft-ts";
@@ -102,6 +103,7 @@ export class ClusterClock {
     if (this.#hasJumped()) {
       this.#isSettled = false;
       this.#silentRounds = 0;
+      simulator?.mark("a leader's wall clock jumps", this.#lastAgreedOffsetMs !== null);
       this.#ownClock.steadySinceMs = nowMs;
       this.#beginRound(nowMs);
     } else if (nowMs - this.#round.startMs >= ROUND_MS) {
@@ -173,6 +175,7 @@ export class ClusterClock {
 
   #settle(offsetMs: number | null): void {
     this.#lastAgreedOffsetMs = offsetMs ?? this.#lastAgreedOffsetMs;
+    simulator?.mark("no majority agrees on the time", offsetMs === null);
     this.#isAgreed = offsetMs !== null;
     this.#isSettled = true;
     this.#silentRounds = 0;

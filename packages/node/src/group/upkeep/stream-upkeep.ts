@@ -1,3 +1,4 @@
+import { tunable } from "@raftkv/base";
 import type { Command, StreamReads } from "@raftkv/fsm";
 import { stepFactor } from "../../scheduling/overdue.js";
 import { BackgroundScan } from "./background-scan.js";
@@ -5,9 +6,9 @@ import { BackgroundScan } from "./background-scan.js";
 export type DueStreams = Pick<StreamReads, "needingUpkeep" | "upkeep" | "sweep" | "chunksWaiting">;
 
 /** The shortest interval between rounds. A round is one pass over all streams that need upkeep. */
-const ROUND_MS = 500;
+const ROUND_MS = tunable(500, [50]);
 /** The most streams examined in one background read. */
-const SCAN_STREAMS_MAX = 32;
+const SCAN_STREAMS_MAX = tunable(32, [1]);
 
 /** Applies retention limits, deletes trimmed chunks and ends abandoned streams. Each term has its own instance. */
 export class StreamUpkeep {

@@ -1,3 +1,4 @@
+import { simulator } from "@raftkv/base";
 import { LOG_FORMAT_BASE } from "@raftkv/fsm";
 import type { PeerIdentity } from "@raftkv/protocol/peer";
 import { serverId } from "raft-ts";
@@ -269,6 +270,8 @@ export class Formation extends Roster {
     if (!this.formed && peer.clusterId !== null) this.refusals.refusedCluster(refusal);
     // The peer may have restarted with a different member list, which voids its earlier confirmation.
     if (this.serverIdOf(peer.name) === peer.serverId) this.#confirmedBy.delete(peer.name);
+    simulator?.mark("a removed member that still runs is refused", refusal.code === "REMOVED");
+    simulator?.mark("a member with a wiped disk is refused", refusal.code === "IDENTITY_CHANGED");
     return refusal;
   }
 
@@ -359,6 +362,7 @@ export class Formation extends Roster {
     // With --auto, a founder whose cluster has formed without waiting for it forms that same cluster.
     if (clusterId === null && this.#founding !== null && peer.membersIndex === 0) {
       if (address === null && !this.#founding.trustsCaller(this.record, peer)) return;
+      simulator?.mark("a founder adopts the cluster that another one has formed");
       // Only a peer with --auto proves that all founders hold this list, and so cannot be part of another cluster (R31).
       if (peer.auto !== undefined && hasSameFounders(this.record, peer)) this.#form(peer);
       return;

@@ -1,3 +1,4 @@
+import { simulator } from "@raftkv/base";
 import type { PeerIdentity } from "@raftkv/protocol/peer";
 import { performance } from "@raftkv/base/timers";
 import type { MemberRecord } from "../../data-dir/records/node-record.js";
@@ -53,6 +54,7 @@ export class Successors {
     // A new server usually dials this node before this node has dialled the member's address again.
     const hasHadTime = lastMs - firstMs >= FRESH_MS;
     const why = this.#whyNotReplaced(name, hasHadTime && this.of(member) !== peer.serverId);
+    simulator?.mark("an empty server is told why it is not replaced", why !== null);
     const empty = `${name} is empty, and the cluster knows it as server ${serverId}`;
     return why === null
       ? { code: "REPLACING", message: `${empty}. The leader replaces that server after --replace-after-ms` }

@@ -1,3 +1,4 @@
+import { simulator } from "@raftkv/base";
 import type { RequestRefusal } from "../../base/refusals.js";
 import { NOT_REPLAYED } from "../../base/refusals.js";
 import type { ForwardingGroup } from "./forward-handler.js";
@@ -43,6 +44,7 @@ export class AnsweredWrites {
       onApplied();
       return;
     }
+    simulator?.mark("a read waits for a write that its member has answered", this.#index > 0);
     this.#waiters.push({ index: this.#index, expiresAtMs, onApplied, onLate });
     this.#serving()?.group.willRead();
   }
@@ -55,6 +57,7 @@ export class AnsweredWrites {
   replay(expiresAtMs: number): Promise<RequestRefusal | null> | null {
     if (this.#mayServe(0)) return null;
     return new Promise((resolve) => {
+      simulator?.mark("a watch waits for the writes from before a restart");
       const onLate = (): void => resolve(NOT_REPLAYED);
       this.#waiters.push({ index: 0, expiresAtMs, onApplied: () => resolve(null), onLate });
       this.#serving()?.group.willRead();
@@ -67,6 +70,10 @@ export class AnsweredWrites {
     const waiters = this.#waiters;
     this.#waiters = [];
     for (const waiter of waiters) {
+      simulator?.mark(
+        "a member does not apply its answered write in time",
+        waiter.expiresAtMs <= nowMs && !this.#mayServe(waiter.index),
+      );
       if (this.#mayServe(waiter.index)) waiter.onApplied();
       else if (waiter.expiresAtMs <= nowMs) waiter.onLate();
       else this.#waiters.push(waiter);
@@ -80,6 +87,10 @@ export class AnsweredWrites {
     // because a restart resets it to its checkpoint (S3). Their indexes are unknown, but none is higher than the first
     // read index obtained since the restart, so wait for that index.
     const needed = index > 0 ? index : (group.firstReadIndex ?? Infinity);
+    simulator?.mark(
+      "a member without a leader shows state older than its answer",
+      index > group.appliedIndex && group.leader === null,
+    );
     // Without a leader this member cannot catch up, so it serves its local state once it has started.
     return needed <= group.appliedIndex || (group.leader === null && this.#serving()?.calls !== "later");
   }

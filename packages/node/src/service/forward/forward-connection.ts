@@ -1,3 +1,4 @@
+import { tunable } from "@raftkv/base";
 import { ByteReader, ByteWriter, NO_SESSION, NewerFormatError, decode, writeResult } from "@raftkv/fsm";
 import type { CommandResult, DecodedCommand } from "@raftkv/fsm";
 import { ProtocolError, encodeReplies } from "@raftkv/protocol";
@@ -14,7 +15,7 @@ import { ForwardHandler } from "./forward-handler.js";
 import type { ForwardingMember, ForwardHandlerOptions } from "./forward-handler.js";
 
 /** Results are flushed at this size, which keeps a frame well below a member's frame limit. */
-const FRAME_BYTES = 1024 * 1024;
+const FRAME_BYTES = tunable(1024 * 1024, [1, 100]);
 const NO_RESULTS = Buffer.alloc(0);
 
 export interface ForwardConnectionOptions extends ForwardHandlerOptions {

@@ -1,3 +1,4 @@
+import { simulator, tunable } from "@raftkv/base";
 import { MEMBER_USER, NO_SESSION } from "@raftkv/fsm";
 import type { Command, CommandResult } from "@raftkv/fsm";
 import { ByNumber, REPLY_ERROR } from "@raftkv/protocol";
@@ -15,9 +16,9 @@ import type { ForwardHandlerOptions } from "./forward-handler.js";
 import { OwnSession } from "./own-session.js";
 
 /** Only writes keep the session alive. After an idle session expires, the next write opens a new one. */
-const SESSION_TTL_MS = 30_000;
+const SESSION_TTL_MS = tunable(30_000, [1_000, 1_000, 3_000]);
 /** Calls are added to a frame until its writes reach this size. The remaining calls go into the next frame. */
-const FRAME_BYTES = 1024 * 1024;
+const FRAME_BYTES = tunable(1024 * 1024, [1, 100]);
 const EXPIRY_INTERVAL_MS = 50;
 
 const NO_LEADER = unavailable("no leader is known");
@@ -146,6 +147,10 @@ export class Forwarder {
   stop(): void {
     this.#stopped = true;
     this.#requeueRetries();
+    simulator?.mark(
+      "a node stops with forwarded calls pending",
+      this.#toSend.length + this.#inFlight.size > 0,
+    );
     this.#failMatching(() => true, STOPPING);
     this.answered.look(Infinity);
   }
@@ -172,6 +177,7 @@ export class Forwarder {
 
   #succeed(call: WriteCall, result: CommandResult, index: number): void {
     this.#session?.remove(call);
+    simulator?.mark("a write that was sent again gets its result", call.mayBeDone);
     this.answered.note(index, "revision" in result ? result.revision : 0);
     if (mayAcknowledgeBeforeApply(result)) call.succeed(result);
     else this.#succeedOnceApplied(call, result);
@@ -189,7 +195,12 @@ export class Forwarder {
     const call = this.#inFlight.take(id);
     if (call === undefined) return;
     const { code } = refusal;
+    simulator?.mark("a leader cannot tell the outcome of a forwarded write", code === "OUTCOME_UNKNOWN");
     if (code === "OUTCOME_UNKNOWN" && changesSomething(call)) call.mayBeDone = true;
+    simulator?.mark(
+      "a forwarded call is refused for the time being",
+      code === "NOT_LEADER" || code === "UNAVAILABLE",
+    );
     // If an earlier copy may have taken effect, only a retry can reveal the outcome.
     const isWorthRetrying = code === "UNAVAILABLE" || (call.mayBeDone && code !== "UNAUTHENTICATED");
     if (code === "NOT_LEADER" || (isWorthRetrying && isRepeatable(call))) this.#toRetry.push(call);
@@ -201,6 +212,7 @@ export class Forwarder {
    * the duplicate, so `#takeReady` fails the write instead.
    */
   #sessionExpired(call: WriteCall): void {
+    simulator?.mark("a member's own session expires");
     if (this.#session?.id === call.session) this.#session = null;
     this.#toSend.push(call);
     this.wake();
@@ -208,6 +220,7 @@ export class Forwarder {
 
   #fail(call: Call, refusal: RequestRefusal): void {
     if (call instanceof WriteCall) this.#session?.remove(call);
+    simulator?.mark("a forwarded write ends with an unknown outcome", call.mayBeDone);
     call.refused(call.mayBeDone ? NO_ANSWER : refusal);
   }
 
@@ -216,6 +229,7 @@ export class Forwarder {
     for (const call of this.#inFlight.values(isLost)) {
       this.#inFlight.delete(call.id);
       call.mayBeDone = changesSomething(call);
+      simulator?.mark("a forwarded call is sent again");
       if (isRepeatable(call)) this.#toSend.push(call);
       else this.#fail(call, NO_ANSWER);
     }
@@ -274,6 +288,10 @@ export class Forwarder {
   }
 
   #hasLostSession(call: Call): boolean {
+    simulator?.mark(
+      "a member's own session expires under a write that may be done",
+      call.mayBeDone && call instanceof WriteCall && call.session > 0 && call.session !== this.#session?.id,
+    );
     return call.mayBeDone && call instanceof WriteCall && call.session !== this.#session?.id;
   }
 
@@ -327,6 +345,7 @@ export class Forwarder {
   }
 
   #serveHere(call: Call): void {
+    simulator?.mark("a forwarder becomes the leader and serves its own retry", call.mayBeDone);
     this.#noteSent(call, "");
     if (call instanceof RequestCall) {
       this.#localHandler.serve(requestFrame(call, performance.now()), call.user);
@@ -346,6 +365,7 @@ export class Forwarder {
     let from = 0;
     while (from < calls.length) {
       const to = this.#prepareFrame(calls, from);
+      simulator?.mark("forwarded calls need several frames", from > 0);
       const frameCalls = calls.slice(from, to);
       const isSent = lane.send(callsFrame(frameCalls, head, nowMs));
       if (!isSent) {

@@ -1,3 +1,4 @@
+import { simulator, tunable } from "@raftkv/base";
 import { CompactedError, StoreClosedError, StoreFailedError } from "@raftkv/store";
 import type { Change } from "@raftkv/store";
 import { nextTurn, performance } from "@raftkv/base/timers";
@@ -7,18 +8,18 @@ import { WatchIndex } from "./watch-index.js";
 import type { Watcher } from "./watcher.js";
 
 /** The limits of one read from the store. A chunk stays in memory while it is being delivered. */
-const CHUNK = { maxChanges: 1_024, maxBytes: 256 * 1024 };
+const CHUNK = { maxChanges: tunable(1_024, [2, 8], "a watch's changes per read"), maxBytes: 256 * 1024 };
 /** A read takes several event-loop turns, in which more than that can be written. It then grows by up to this factor (C29). */
 const STEP_FACTOR_MAX = 32;
-const EVENTS_PER_TURN = 1_024;
+const EVENTS_PER_TURN = tunable(1_024, [1, 4]);
 /** `#matchChanges` may yield to the event loop after this many changes, as a transaction can have 100,000 (C5). */
-const CHANGES_PER_CHECK = 256;
+const CHANGES_PER_CHECK = tunable(256, [1, 4]);
 const MATCHING_TURN_MS = 4;
 /**
  * The limit on (watcher, change) pairs in memory, at 8 bytes each. Without it, 1,000 range watches that match 100,000
  * changes would need 800 MB (C7).
  */
-const MATCHES_MAX = 4 * 1024 * 1024;
+const MATCHES_MAX = tunable(4 * 1024 * 1024, [1, 16]);
 
 export interface CatchingUpOptions {
   readonly store: () => Pick<WatchHistory, "changes" | "get"> | null;
@@ -267,10 +268,12 @@ export class CatchingUp {
     watcher.seenBefore(next);
     this.#watchers.delete(watcher);
     if (next <= this.#options.publishedRevision()) {
+      simulator?.mark("a watch needs a further chunk of history");
       this.#watchers.add(watcher);
       return;
     }
     this.#index.remove(watcher);
+    simulator?.mark("a watch catches up from the store");
     this.#options.onCaughtUp(watcher);
   }
 }

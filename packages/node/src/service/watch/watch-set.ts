@@ -1,3 +1,4 @@
+import { simulator } from "@raftkv/base";
 import { queueMicrotask } from "@raftkv/base/timers";
 import type { Login } from "../../auth/login.js";
 import type { AnsweredWrites } from "../forward/answered-writes.js";
@@ -70,6 +71,10 @@ export class WatchSet implements WatchGroup, EventSink {
     this.#lastInternalId += 1;
     // A write that this node has acknowledged may not be applied here yet, and must not appear as a new event.
     const currentRevision = Math.max(watches.publishedRevision, answered.revision);
+    simulator?.mark(
+      "a watch starts ahead of its member's store",
+      currentRevision > watches.publishedRevision,
+    );
     const fromRevision = watch.fromRevision === 0 ? currentRevision + 1 : watch.fromRevision;
     const parameters = { ...watch, watchId: this.#lastInternalId, fromRevision, progress: false };
     const form = this.#formOf(watchId, this.#lastInternalId);

@@ -1,3 +1,4 @@
+import { simulator } from "@raftkv/base";
 import type { UsersView } from "@raftkv/fsm";
 import type { KeyRange } from "@raftkv/protocol";
 import { CompactedError } from "@raftkv/store";
@@ -230,6 +231,7 @@ export class Watches {
         const denial = authorize(watcher.range, watcher.login, users);
         if (denial === null) continue;
         this.#cancel(watcher);
+        simulator?.mark("a watch loses its permission");
         watcher.denied(denial);
         this.#options.onDenied(watcher.login, denial);
       }

@@ -1,3 +1,4 @@
+import { tunable } from "@raftkv/base";
 import { AUTH_SETTINGS } from "./auth.js";
 import { BACKUP_SETTINGS } from "./backup.js";
 import { CLIENT_SETTINGS } from "./client.js";
@@ -209,7 +210,7 @@ export const NUMERIC_SETTINGS = {
     description: "the percentage of one core that hash comparisons may use",
   },
   snapshotBytesPerSecond: {
-    default: 32 * MIB,
+    default: tunable(32 * MIB, [], "a snapshot's default bandwidth"),
     min: 64 * KIB,
     max: 16 * GIB,
     unit: "bytes",

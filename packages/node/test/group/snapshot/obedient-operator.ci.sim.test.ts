@@ -13,9 +13,7 @@ const SETTINGS = {
   logKeepEntries: 10,
 };
 /** A small store then takes as many steps to read as a large one. */
-const patches = [
-  { file: "packages/store/src/snapshot/snapshot-chunk.ts", original: "128 * 1024", replacement: "1024" },
-];
+const tuning = { constants: { "a snapshot's chunk": 1024 } };
 /** CI runs the quickest case in which a cluster is lost if copies are installed unverified. */
 const SHAPES = {
   "three members": { nodes: 3, witnesses: 0, inCi: null },
@@ -82,7 +80,7 @@ describe("an operator who obeys only the probes, while the leader's store has un
   for (const [shape, { inCi, ...members }] of Object.entries(SHAPES))
     for (const [place, flip] of Object.entries({ "a record": flipInRecord, "a footer": flipInFooters }))
       it(`loses no key with ${shape}, and a flipped bit in ${place}${flip === inCi ? "" : " @long"}`, () =>
-        simulate({ ...members, patches, settings: SETTINGS }, async (cluster, { name: leader }) => {
+        simulate({ ...members, tuning, settings: SETTINGS }, async (cluster, { name: leader }) => {
           const { random } = cluster.world;
           await putMany(cluster, 1_000, 1_200);
           await outrunStopped(cluster);

@@ -3,7 +3,7 @@
 import type { Client } from "@raftkv/client";
 import { until } from "@raftkv/kit";
 import { BACKUP, pause, simulate } from "@raftkv/kit/sim";
-import type { Patch, SimulatedCluster } from "@raftkv/kit/sim";
+import type { Tuning, SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
 import { findingsOf } from "../../../dist/service/findings.js";
 import { SLOWLY } from "../../support/auto-cluster.js";
@@ -16,18 +16,15 @@ const DONE_MS = 5_000;
 const STREAMS = 80;
 const SETTINGS = { ...BACKUP, historyKeepMs: 1_000, checkpointIntervalMs: 500, hashCheckIntervalMs: 500 };
 
-const scaled = (file: string, name: string, from: string, to: number): Patch => ({
-  file: `packages/${file}.ts`,
-  original: `${name}${from}`,
-  replacement: `${name}${to}`,
-});
 /** The steps are scaled down, so that hundreds of writes a second do what tens of thousands would. */
-const SMALL_STEPS = [
-  scaled("node/src/group/upkeep/key-expiry", "ENTRY_KEYS_MAX = ", "200", 10),
-  scaled("fsm/src/stream/stream-change", "TRIM_CHUNKS_MAX = ", "1_000", 2),
-  scaled("store/src/collection/collection-pace", "CHANGES_PER_TURN = ", "512", 1),
-  scaled("node/src/service/watch/catching-up", "maxChanges: ", "1_024", 1),
-];
+const SMALL_STEPS: Tuning = {
+  constants: {
+    "expired keys per entry": 10,
+    "trimmed chunks per entry": 2,
+    "collected changes per turn": 1,
+    "a watch's changes per read": 1,
+  },
+};
 
 type Load = (cluster: SimulatedCluster, client: Client, step: number) => Promise<unknown>;
 
@@ -134,7 +131,7 @@ describe("background work under a steady load (C29)", () => {
     for (const [what, load] of Object.entries(LOADS))
       it(`keeps up beside ${what}, with ${roundTripMs} ms between the members${isShort(what, roundTripMs) ? "" : " @long"}`, () =>
         simulate(
-          { settings: { ...SETTINGS, backupEveryMs: 1_000 }, patches: SMALL_STEPS },
+          { settings: { ...SETTINGS, backupEveryMs: 1_000 }, tuning: SMALL_STEPS },
           (cluster, { name }) =>
             beside(cluster, load, roundTripMs, async (client) => {
               await pause(WARM_UP_MS);
@@ -152,7 +149,7 @@ describe("background work under a steady load (C29)", () => {
   for (const [work, load] of Object.entries(overloads))
     it(`reports ${work} for as long as even its largest steps do not keep up${work === "lease expiry" ? "" : " @long"}`, () =>
       simulate(
-        { settings: { electionTimeoutMs: 3_000, maxLeaseExpiryKeys: 10 }, patches: SMALL_STEPS },
+        { settings: { electionTimeoutMs: 3_000, maxLeaseExpiryKeys: 10 }, tuning: SMALL_STEPS },
         async (cluster, { name }) => {
           await beside(cluster, load, 500, async () => {
             await until("it is reported", async () => (await reports(cluster)).includes(work), SLOWLY);
@@ -163,17 +160,13 @@ describe("background work under a steady load (C29)", () => {
       ));
 
   // A turn of the event loop takes no virtual time, so a late collector would always keep up.
-  const longTurns = {
-    file: "packages/store/src/collection/collection-pace.ts",
-    original: "await nextTurn();",
-    replacement: "await briefPause(50);",
-  };
+  const longTurns: Tuning = { lagMs: (step) => (step === "collecting garbage" ? 50 : 0) };
   it("reports garbage collection for as long as it loses ground @long", () =>
     simulate(
       {
         nodes: 1,
         settings: { historyKeepMs: 1_000, checkpointIntervalMs: 500 },
-        patches: [...SMALL_STEPS, longTurns],
+        tuning: { ...SMALL_STEPS, ...longTurns },
       },
       async (cluster) => {
         await beside(cluster, LOADS["transactions that overwrite"] as Load, 0, async () => {
@@ -188,7 +181,7 @@ describe("background work under a steady load (C29)", () => {
     ));
 
   it("slows a heavy writer until overdue work has caught up, and never stops it @long", () =>
-    simulate({ settings: { electionTimeoutMs: 3_000 }, patches: SMALL_STEPS }, (cluster) =>
+    simulate({ settings: { electionTimeoutMs: 3_000 }, tuning: SMALL_STEPS }, (cluster) =>
       beside(
         cluster,
         async () => undefined,
@@ -227,18 +220,16 @@ describe("background work under a steady load (C29)", () => {
       expect(await reports(cluster)).to.include.members(["the backup is behind", "backup"]);
     }));
 
-  const slowByDefault = [
-    {
-      file: "packages/node/src/settings/numeric/table.ts",
-      original: "  snapshotBytesPerSecond: {\n    default:",
-      replacement: "  snapshotBytesPerSecond: {\n    default: 65536, unscaled:",
+  const slowByDefault: Tuning = {
+    constants: {
+      "a snapshot's default bandwidth": 65_536,
+      "a backup's object": 65_536,
+      "log between a backup's snapshots": 2_000_000,
     },
-    scaled("node/src/backup/format/folder", "OBJECT_BYTES = ", "4 * 1024 * 1024", 65_536),
-    scaled("node/src/backup/ship/shipper", "SNAPSHOT_AFTER_BYTES = ", "256 * 1024 * 1024", 2_000_000),
-  ];
+  };
   for (const limit of [{}, { snapshotBytesPerSecond: 65_536 }])
     it(`paces a backup's late snapshot only by the operator's limit: ${JSON.stringify(limit)} @long`, () =>
-      simulate({ settings: { ...BACKUP, ...limit, backupEveryMs: 200 }, patches: slowByDefault }, (cluster) =>
+      simulate({ settings: { ...BACKUP, ...limit, backupEveryMs: 200 }, tuning: slowByDefault }, (cluster) =>
         beside(cluster, LOADS["large values"] as Load, 0, async () => {
           await pause(2_000);
           let snapshots = 0;

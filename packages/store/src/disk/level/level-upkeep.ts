@@ -1,6 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
+import { tunable } from "@raftkv/base";
 import { StoreCorruptError, isError, messageOf } from "../../bytes/errors.js";
 import { EMPTY_RANGE } from "../../record/record-keys.js";
 import { nodeFileSystem } from "../file-system.js";
@@ -16,7 +17,7 @@ const MIB = 1024 * 1024;
  * LevelDB is reopened once its manifest and its text log (`LOG`) together exceed LOGS_BYTES_MAX plus LOGS_RATIO_MAX
  * times the size that a fresh manifest would have.
  */
-const LOGS_BYTES_MAX = MIB / 2;
+const LOGS_BYTES_MAX = tunable(MIB / 2, [], "LevelDB's logs before a reopening");
 const LOGS_RATIO_MAX = 8;
 /** A table takes about this much in the manifest, beside its two keys. */
 const LISTED_BYTES = 32;

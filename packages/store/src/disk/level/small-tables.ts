@@ -1,9 +1,10 @@
+import { tunable } from "@raftkv/base";
 import type { LevelTable } from "../../leveldb/level-manifest.js";
 import { overlapping } from "../../leveldb/level-tables.js";
 import type { KeySpan, Runs } from "../../leveldb/level-tables.js";
 
 /** Neighbours are merged if this many of them, together with the deeper tables in their range, fit in MERGE_BYTES_MAX. */
-export const TABLES_MIN = 16;
+export const TABLES_MIN = tunable(16, [], "LevelDB's small tables before a merge");
 const MERGE_BYTES_MAX = 8 * 1024 * 1024;
 /**
  * A merge takes about TABLES_MAX tables at most, because LevelDB blocks its readers while it deletes them. LevelDB also

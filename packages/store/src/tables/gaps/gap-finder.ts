@@ -1,11 +1,12 @@
+import { tunable } from "@raftkv/base";
 import type { Span } from "../cursor.js";
 import { deletedAt, nameOf } from "./gaps.js";
 import type { Gaps, TableEntry } from "./gaps.js";
 
 /** A jump over fewer keys than this saves nothing. */
-const GAP_KEYS_MIN = 64;
+const GAP_KEYS_MIN = tunable(64, [1, 2]);
 /** A scan looks for a gap once in this many deleted keys, so that scattered deletions cost no search. */
-const KEYS_PER_LOOK = 8;
+const KEYS_PER_LOOK = tunable(8, [1, 2]);
 
 /**
  * Uses and discovers gaps for one scan (S21). A gap is a key range in which the tables have only deleted keys. The scan

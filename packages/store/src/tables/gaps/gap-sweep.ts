@@ -1,13 +1,14 @@
+import { tunable } from "@raftkv/base";
 import { asError } from "../../bytes/errors.js";
 import { briefPause } from "../../bytes/brief-pause.js";
 import type { LatestOptions, LatestRecords } from "../../disk/database.js";
 import { ALL_LATEST } from "../../record/record-keys.js";
 
 /** A sweep starts once the new deletions reach both this count and this share of the entries that it would visit. */
-const DELETIONS_MIN = 2_048;
+const DELETIONS_MIN = tunable(2_048, [2]);
 const DELETIONS_SHARE = 1 / 4;
 /** One scan of a sweep visits this many entries. It yields at each read of a table (C5). */
-const ENTRIES_PER_SCAN = 16_384;
+const ENTRIES_PER_SCAN = tunable(16_384, [16]);
 const REST_MS = 10;
 
 interface ScannedTables {

@@ -1,7 +1,6 @@
-// The product calls these functions, through the patches in patches/probes.ts.
+// Each replica's state machine reports to the ledger through this probe, which changes nothing that it does.
+import type { LedgerProbe } from "@raftkv/base";
 import type { Command, CommandResult, CommittedEntry, Refused, StateMachine, UsersView } from "@raftkv/fsm";
-import { runningWorld } from "@raftkv/kit/sim";
-import type { World } from "@raftkv/kit/sim";
 import type { MutationBatch, PlacedPut, MetadataSlices, Store } from "@raftkv/store";
 import type { Ledger } from "./ledger.js";
 
@@ -37,38 +36,25 @@ export interface Written {
   readonly versionBefore: number;
 }
 
-const ledgers = new WeakMap<World, Ledger>();
-/** The changes of the entry that each replica is applying. */
-const written = new WeakMap<MutationBatch, Written[]>();
+export function probeFor(ledger: Ledger): LedgerProbe {
+  /** The changes of the entry that each replica is applying. */
+  const written = new WeakMap<MutationBatch, Written[]>();
+  return {
+    opened(replica: Replica, group: { metadata: () => MetadataSlices }) {
+      const { metadata } = group;
+      ledger.opened(replica);
+      group.metadata = () => ledger.sampled(replica.store, replica.state, metadata());
+    },
 
-export function reportTo(world: World, ledger: Ledger): void {
-  ledgers.set(world, ledger);
-}
+    changed(batch: MutationBatch, put: PlacedPut, isPut, lease, versionBefore) {
+      const key = Buffer.from(put.keySource.subarray(put.keyFrom, put.keyTo));
+      const value = isPut ? Buffer.from(put.valueSource.subarray(put.valueFrom, put.valueTo)) : null;
+      if (!written.has(batch)) written.set(batch, []);
+      written.get(batch)?.push({ key, value, lease, versionBefore });
+    },
 
-function ledger(): Ledger {
-  return ledgers.get(runningWorld() as World) as Ledger;
-}
-
-export function attach(replica: Replica, group: Parameters<Store["attachGroup"]>[0]): void {
-  const { state, store } = replica;
-  ledger().opened(replica);
-  const metadata = (): MetadataSlices => ledger().sampled(store, state, group.metadata());
-  store.attachGroup({ ...group, metadata });
-}
-
-export function changed(
-  batch: MutationBatch,
-  put: PlacedPut,
-  isPut: boolean,
-  lease: number,
-  versionBefore: number,
-): void {
-  const key = Buffer.from(put.keySource.subarray(put.keyFrom, put.keyTo));
-  const value = isPut ? Buffer.from(put.valueSource.subarray(put.valueFrom, put.valueTo)) : null;
-  if (!written.has(batch)) written.set(batch, []);
-  written.get(batch)?.push({ key, value, lease, versionBefore });
-}
-
-export function applied(application: Application): void {
-  ledger().applied(application, written.get(application.batch)?.splice(0) ?? []);
+    applied(application: Application) {
+      ledger.applied(application, written.get(application.batch)?.splice(0) ?? []);
+    },
+  };
 }
