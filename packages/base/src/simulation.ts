@@ -87,6 +87,7 @@ export type TunableName =
   | "LevelDB's small tables before a merge"
   | "the store's memtable"
   | "collected changes per turn"
+  | "the log's default tail"
   | "expired keys per entry"
   | "trimmed chunks per entry"
   | "a watch's changes per read"

@@ -20,11 +20,12 @@ const OVERHEAD_MS = 2_500;
 
 const SMALL_LOGS = {
   checkpointBytes: 64 * KIB,
-  logKeepBytes: 128 * KIB,
   logKeepActiveBytes: 2_048 * KIB,
   logKeepSnapshotBytes: 2_048 * KIB,
 };
-const SCALED_DOWN: Tuning = { constants: { "a snapshot's default bandwidth": 64 * KIB } };
+const SCALED_DOWN: Tuning = {
+  constants: { "the log's default tail": 128 * KIB, "a snapshot's default bandwidth": 64 * KIB },
+};
 /** Only a snapshot of records gives way to clients, so these members ask for records, as after a failed copy (S22). */
 const TAKING_RECORDS: Tuning = {
   constants: { ...SCALED_DOWN.constants, "a snapshot's first form": TAKES_RECORDS },

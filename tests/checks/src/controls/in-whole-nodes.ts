@@ -64,8 +64,8 @@ export const IN_WHOLE_NODES: readonly Control[] = [
     patches: [
       {
         file: "packages/client/src/recipes/candidate.ts",
-        original: "signal.throwIfAborted();\n",
-        replacement: "return signal.throwIfAborted();\n",
+        original: " signal.throwIfAborted();",
+        replacement: " return signal.throwIfAborted();",
       },
     ],
     trial: seeds("whole", "--workloads", "holders"),

@@ -166,7 +166,7 @@ export const NUMERIC_SETTINGS = {
     description: "limit on checkpointed entries kept for slow followers",
   },
   logKeepBytes: {
-    default: 256 * MIB,
+    default: tunable(256 * MIB, [], "the log's default tail"),
     min: 0,
     max: 1_024 * GIB,
     unit: "bytes",
