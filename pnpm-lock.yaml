@@ -254,12 +254,6 @@ importers:
         specifier: workspace:*
         version: link:../../tests/kit
 
-  packages/checker:
-    devDependencies:
-      '@raftkv/kit':
-        specifier: workspace:*
-        version: link:../../tests/kit
-
   packages/cli:
     dependencies:
       '@peculiar/asn1-schema':
@@ -553,7 +547,7 @@ importers:
     devDependencies:
       '@raftkv/checker':
         specifier: workspace:*
-        version: link:../checker
+        version: link:../../tests/checker
       '@raftkv/kit':
         specifier: workspace:*
         version: link:../../tests/kit
@@ -606,6 +600,12 @@ importers:
         specifier: ^4.10.2
         version: 4.10.2
 
+  tests/checker:
+    devDependencies:
+      '@raftkv/kit':
+        specifier: workspace:*
+        version: link:../kit
+
   tests/checks:
     dependencies:
       '@raftkv/bench':
@@ -613,7 +613,7 @@ importers:
         version: link:../../bench
       '@raftkv/checker':
         specifier: workspace:*
-        version: link:../../packages/checker
+        version: link:../checker
       '@raftkv/cli':
         specifier: workspace:*
         version: link:../../packages/cli
@@ -702,7 +702,7 @@ importers:
         version: link:../../packages/chaos
       '@raftkv/checker':
         specifier: workspace:*
-        version: link:../../packages/checker
+        version: link:../checker
       '@raftkv/cli':
         specifier: workspace:*
         version: link:../../packages/cli
@@ -821,7 +821,7 @@ importers:
         version: link:../../packages/base
       '@raftkv/checker':
         specifier: workspace:*
-        version: link:../../packages/checker
+        version: link:../checker
       '@raftkv/cli':
         specifier: workspace:*
         version: link:../../packages/cli

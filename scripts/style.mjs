@@ -11,7 +11,6 @@ const MAY_IMPORT = {
   base: [],
   raft: [],
   store: ["raft"],
-  checker: [],
   protocol: ["raft"],
   fsm: ["store", "protocol"],
   client: ["protocol"],

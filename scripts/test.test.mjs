@@ -51,14 +51,14 @@ describe("pnpm -r test", () => {
   });
 
   it("counts a path from the package, and searches only that package for a title", () => {
-    const needed = (...args) => inPackage("packages/checker", args);
+    const needed = (...args) => inPackage("tests/checker", args);
     expect(needed("test/set.test.ts", "-g", "a/b")).to.deep.equal([
-      "packages/checker/test/set.test.ts",
+      "tests/checker/test/set.test.ts",
       "-g",
       "a/b",
     ]);
-    expect(needed("-g", "a")).to.include("packages/checker/test/set.test.ts");
-    expect(needed("-g", "a").filter((word) => !word.startsWith("packages/checker/"))).to.deep.equal([
+    expect(needed("-g", "a")).to.include("tests/checker/test/set.test.ts");
+    expect(needed("-g", "a").filter((word) => !word.startsWith("tests/checker/"))).to.deep.equal([
       "-g",
       "a",
     ]);

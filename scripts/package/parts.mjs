@@ -1,6 +1,6 @@
 // The package `raftkv` consists of the compiled workspace packages (its "parts") in their usual folders, so relative
 // paths keep working. Only their imports of each other are rewritten, because an installed `raftkv` lacks pnpm's links.
-import { readFileSync, readdirSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { CLIENT_ENTRIES } from "../build.mjs";
 import { manifestOf } from "../install.mjs";
@@ -12,9 +12,10 @@ const CODE_FILE = /\.(?:[cm]?js|d\.ts)$/;
 
 /** Every package in `root/packages`, as `{ folder, manifest }`. */
 export function packagesIn(root) {
-  return readdirSync(join(root, "packages"), { withFileTypes: true })
-    .filter((entry) => entry.isDirectory())
-    .map(({ name }) => join(root, "packages", name))
+  // Git leaves the ignored files of a moved package behind.
+  return readdirSync(join(root, "packages"))
+    .map((name) => join(root, "packages", name))
+    .filter((folder) => existsSync(join(folder, "package.json")))
     .map((folder) => ({ folder, manifest: manifestOf(folder) }));
 }
 
