@@ -1,38 +1,15 @@
 // Checks the style rules that the linter cannot: package boundaries, a pure core, and cited rule names.
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { join, relative } from "node:path";
+import { importProblems, projectProblems } from "./boundaries.mjs";
 import { kitProblems } from "./kit-rules.mjs";
-import { layerProblems } from "./layers.mjs";
 import { matchProblems } from "./matched-words.mjs";
 import { ruleProblems } from "./rule-names.mjs";
 
-/** The packages that each package may import, besides `base`. pnpm and tsc enforce this through the manifests. */
-const MAY_IMPORT = {
-  base: [],
-  raft: [],
-  store: ["raft"],
-  protocol: ["raft"],
-  fsm: ["store", "protocol"],
-  client: ["protocol"],
-  node: ["raft", "fsm", "store", "protocol"],
-  etcd: ["protocol", "node", "fsm", "store"],
-  http: ["client"],
-  console: ["protocol", "node", "fsm", "store", "client"],
-  server: ["node", "etcd", "console", "client"],
-  launcher: ["server", "node", "client"],
-  chaos: ["launcher", "server", "node", "client"],
-  cli: ["chaos", "launcher", "server", "node", "etcd", "client", "http"],
-};
-const mayImport = (folder) => (folder === "base" ? [] : [...MAY_IMPORT[folder], "base"]);
-const OURS = /^(?:raft-ts|@raftkv\/.+)$/;
-
-/** The source folders outside `packages`. */
-const OTHER_SOURCES = ["scripts", "tests", "bench", "examples"];
+const SOURCE_FOLDERS = ["packages", "scripts", "tests", "bench", "examples"];
 const SKIPPED = new Set(["node_modules", "dist", "dist-test"]);
 const SOURCE_FILE = /\.(?:tsx?|mts|cts|js|mjs|cjs)$/;
 const TEST_FILE = /(?:^|\/)tests?\/|\.test\.[a-z]+$/;
-
-const packageName = (folder) => (folder === "raft" ? "raft-ts" : `@raftkv/${folder}`);
 
 function readJson(path) {
   return JSON.parse(readFileSync(path, "utf8"));
@@ -72,68 +49,19 @@ function isCompiled(root, path) {
   return path.endsWith(".js") || (source !== path && existsSync(join(root, source)));
 }
 
-/** Tests may use any package, so the manifests' devDependencies cannot keep a source from importing one. */
-function importProblems(path, lines) {
-  const folder = /^packages\/([^/]+)\/src\//.exec(path)?.[1];
-  if (folder === undefined) return [];
-  const allowed = [folder, ...mayImport(folder)].map(packageName);
-  return lines.flatMap((line, index) => {
-    const specifier = /(?:\bfrom |\bimport[ (])"([^"]+)"/.exec(line)?.[1] ?? "";
-    const name = /^(?:raft-ts|@raftkv\/[^/]+)/.exec(specifier)?.[0];
-    const isForbidden = specifier.startsWith(".")
-      ? !join(path, "..", specifier).startsWith(`packages/${folder}/`)
-      : name !== undefined && !allowed.includes(name);
-    const rule = `may import only ${allowed.join(", ")}, and only by name`;
-    return isForbidden ? [`${path}:${index + 1} imports ${specifier}, but ${rule}`] : [];
-  });
-}
-
 function fileProblems(root) {
   const problems = [];
-  const folders = [...OTHER_SOURCES];
-  for (const name of Object.keys(MAY_IMPORT)) folders.push(`packages/${name}`);
-  for (const folder of folders) {
+  for (const folder of SOURCE_FOLDERS) {
     if (!existsSync(join(root, folder))) continue;
     for (const file of sourceFiles(join(root, folder))) {
       const path = relative(root, file);
       const lines = readFileSync(file, "utf8").split("\n");
       if (isCompiled(root, path)) problems.push(`${path} is compiled output among sources`);
-      problems.push(...layerProblems(path, lines), ...kitProblems(path, lines, TEST_FILE.test(path)));
-      problems.push(...importProblems(path, lines), ...matchProblems(path, lines));
+      problems.push(...kitProblems(path, lines, TEST_FILE.test(path)));
+      problems.push(...importProblems(root, path, lines), ...matchProblems(path, lines));
       // These two files quote the forbidden words.
       if (path !== "scripts/style.mjs" && path !== "scripts/style.test.mjs")
         problems.push(...commentProblems(path, lines));
-    }
-  }
-  return problems;
-}
-
-function boundaryProblems(root) {
-  const problems = [];
-  for (const folder of readdirSync(join(root, "packages")).filter((name) => !name.startsWith("."))) {
-    if (!(folder in MAY_IMPORT)) {
-      problems.push(`packages/${folder} is not in the table of who may import whom (scripts/style.mjs)`);
-      continue;
-    }
-    const allowed = mayImport(folder);
-    const names = allowed.map(packageName);
-    const manifest = readJson(join(root, "packages", folder, "package.json"));
-    for (const field of ["dependencies", "peerDependencies", "optionalDependencies"]) {
-      for (const name of Object.keys(manifest[field] ?? {})) {
-        if (OURS.test(name) && !names.includes(name)) {
-          problems.push(`packages/${folder}/package.json: ${field} may not name ${name}`);
-        }
-      }
-    }
-    const config = readJson(join(root, "packages", folder, "tsconfig.json"));
-    const references = allowed.map((name) => `../${name}`);
-    for (const { path } of config.references ?? []) {
-      if (path !== "src/core" && !references.includes(path)) {
-        problems.push(`packages/${folder}/tsconfig.json may not refer to ${path}`);
-      }
-    }
-    if (config.compilerOptions?.paths !== undefined) {
-      problems.push(`packages/${folder}/tsconfig.json: "paths" would go round the boundaries`);
     }
   }
   return problems;
@@ -151,5 +79,5 @@ function coreProblems(root) {
 
 /** Returns a message for each violation. */
 export function styleProblems(root = ".") {
-  return [...fileProblems(root), ...boundaryProblems(root), ...coreProblems(root), ...ruleProblems(root)];
+  return [...fileProblems(root), ...projectProblems(root), ...coreProblems(root), ...ruleProblems(root)];
 }

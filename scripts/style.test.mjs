@@ -1,12 +1,14 @@
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
+import { writeReferences } from "./boundaries.mjs";
+import { packagesIn } from "./package/parts.mjs";
 import { styleProblems } from "./style.mjs";
 
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
-const PACKAGES = readdirSync(join(ROOT, "packages"));
+const PACKAGES = packagesIn(ROOT).map(({ folder }) => basename(folder));
 
 describe("the style check", () => {
   let root = "";
@@ -42,17 +44,15 @@ describe("the style check", () => {
   });
 
   const broken = {
-    "a dependency that the architecture does not allow": [
+    "a dependency on a package of the tests": [
       "packages/raft/package.json",
-      (content) => {
-        content.dependencies = { "@raftkv/node": "workspace:*" };
-      },
-      /packages\/raft\/package\.json: dependencies may not name @raftkv\/node/,
+      (content) => (content.dependencies["@raftkv/checker"] = "workspace:*"),
+      /packages\/raft depends on a package of ours that is not in packages/,
     ],
-    "a project reference that it does not allow": [
+    "a project reference that is no dependency": [
       "packages/raft/tsconfig.json",
       (content) => content.references.push({ path: "../node" }),
-      /packages\/raft\/tsconfig\.json may not refer to \.\.\/node/,
+      /packages\/raft\/tsconfig\.json has other references/,
     ],
     "paths that go round the boundaries": [
       "packages/fsm/tsconfig.json",
@@ -83,11 +83,20 @@ describe("the style check", () => {
     });
   }
 
+  it("names a new dependency until its reference is written", () => {
+    change("packages/raft/package.json", (content) => (content.dependencies["@raftkv/http"] = "workspace:*"));
+    expect(styleProblems(root)).to.have.length(1);
+    writeReferences(root);
+    expect(styleProblems(root)).to.deep.equal([]);
+    const { references } = JSON.parse(readFileSync(join(root, "packages/raft/tsconfig.json"), "utf8"));
+    expect(references.map(({ path }) => path)).to.deep.equal(["src/core", "../base", "../http"]);
+  });
+
   const lines = {
     "// oxlint-disable-next-line no-restricted-imports -- I know better": /switches off an import boundary/,
     "// oxlint-disable-next-line eqeqeq": /switches off lint without/,
     "/* eslint-disable */": /switches off lint without/,
-    'import type { Node } from "@raftkv/node";': /may import only @raftkv\/store, raft-ts,/,
+    'import type { Node } from "@raftkv/node";': /has no such dependency/,
     'await import("../../raft/dist/index.js");': /only by name/,
     "// @ts-ignore": /switches off the compiler/,
     "// TODO: later": /leaves something for later/,
@@ -108,14 +117,13 @@ describe("the style check", () => {
     expect(styleProblems(root)).to.deep.equal([]);
   });
 
-  it("names compiled output among the sources, and a package that is in no table", () => {
+  it("names compiled output among the sources", () => {
     put("packages/store/src/a.ts", "");
     put("packages/store/src/a.d.ts", "");
     put("packages/store/src/b.js", "");
     put("packages/store/src/by-hand.d.ts", "");
-    mkdirSync(join(root, "packages/extra"));
     const named = styleProblems(root).map((problem) => problem.split(" ", 1)[0]);
-    expect(named).to.have.members(["packages/store/src/a.d.ts", "packages/store/src/b.js", "packages/extra"]);
+    expect(named).to.have.members(["packages/store/src/a.d.ts", "packages/store/src/b.js"]);
   });
 
   describe("of rules that are cited", () => {

@@ -58,9 +58,6 @@ describe("pnpm -r test", () => {
       "a/b",
     ]);
     expect(needed("-g", "a")).to.include("tests/checker/test/set.test.ts");
-    expect(needed("-g", "a").filter((word) => !word.startsWith("tests/checker/"))).to.deep.equal([
-      "-g",
-      "a",
-    ]);
+    expect(needed("-g", "a").filter((word) => !word.startsWith("tests/checker/"))).to.deep.equal(["-g", "a"]);
   });
 });

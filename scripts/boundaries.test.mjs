@@ -1,7 +1,7 @@
 import { expect } from "chai";
-import { layerProblems } from "./layers.mjs";
+import { importProblems } from "./boundaries.mjs";
 
-const problemsOf = (file, line) => layerProblems(`packages/node/src/${file}`, ["", line]);
+const problemsOf = (file, line) => importProblems(".", `packages/node/src/${file}`, ["", line]);
 
 describe("the layers of the node", () => {
   it("allow imports from the same folder and from lower rows", () => {
@@ -25,7 +25,7 @@ describe("the layers of the node", () => {
   it("are kept in the client, the command and etcd's API too", () => {
     const paths = ["client/src/calls/a.ts", "cli/src/input/a.ts", "etcd/src/grpc/a.ts"];
     for (const path of paths)
-      expect(layerProblems(`packages/${path}`, ['import "../index.js";']), path).to.have.length(1);
+      expect(importProblems(".", `packages/${path}`, ['import "../index.js";']), path).to.have.length(1);
   });
 
   it("forbid imports within a row, and folders without a row", () => {
@@ -34,4 +34,22 @@ describe("the layers of the node", () => {
     ]);
     expect(problemsOf("misc/a.ts", "")[0]).to.include("has no row");
   });
+});
+
+describe("the boundaries between packages", () => {
+  for (const [folder, text, count] of [
+    ["packages/fsm", 'import { a } from "@raftkv/protocol/quotas";', 0],
+    ["packages/fsm", 'import type {\n  A,\n} from "@raftkv/protocol/model";', 0],
+    ["packages/fsm", 'import type { A } from "./a.js";\nimport {\n  a,\n} from "@raftkv/protocol/model";', 1],
+    ["packages/fsm", 'import type { A } from "@raftkv/protocol";', 1],
+    ["packages/etcd", 'export { a } from "@raftkv/store";', 1],
+    ["packages/etcd", 'import type { A } from "@raftkv/client";', 1],
+    ["packages/http", 'import { a } from "@raftkv/client/internal";', 1],
+    ["packages/console", 'import { a } from "@raftkv/client";', 1],
+    ["packages/protocol", 'import { a } from "raft-ts";', 1],
+    ["tests/checker", 'import { a } from "@raftkv/kit";', 1],
+  ])
+    it(`${count === 0 ? "allow" : "forbid"} this in ${folder}: ${JSON.stringify(text)}`, () => {
+      expect(importProblems(".", `${folder}/src/a.ts`, text.split("\n"))).to.have.length(count);
+    });
 });
