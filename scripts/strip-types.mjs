@@ -10,13 +10,13 @@ import {
   utimesSync,
   writeFileSync,
 } from "node:fs";
-import { dirname, join } from "node:path";
+import { basename, dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 
 /** Each source folder of a package has an output folder. */
 const OUTPUTS = { src: "dist", test: "dist-test" };
 const COMPILED = /\.(?:js|d\.ts)(?:\.map)?$/;
-const OPTIONS = { tsconfig: false, typescript: { onlyRemoveTypeImports: true } };
+const OPTIONS = { tsconfig: false, sourcemap: true, typescript: { onlyRemoveTypeImports: true } };
 
 const namesIn = (folder) => (existsSync(folder) ? readdirSync(folder, { recursive: true }) : []);
 /** Editors keep their locks and drafts in hidden files. */
@@ -37,7 +37,8 @@ export async function stripTypes(folder, parts = Object.keys(OUTPUTS)) {
   for (const part of parts) {
     const [from, to] = [join(folder, part), join(folder, OUTPUTS[part])];
     const sources = new Set(sourcesIn(from));
-    const orphans = namesIn(to).filter(
+    const written = new Set(namesIn(to));
+    const orphans = [...written].filter(
       (name) =>
         COMPILED.test(name) && !name.startsWith("bundle/") && !sources.has(name.replace(COMPILED, ".ts")),
     );
@@ -47,13 +48,15 @@ export async function stripTypes(folder, parts = Object.keys(OUTPUTS)) {
     for (const name of sources) {
       const [source, output] = [join(from, name), join(to, name.replace(/ts$/, "js"))];
       const stats = statSync(source);
-      if (isCurrent(output, stats)) continue;
+      if (written.has(name.replace(/ts$/, "js.map")) && isCurrent(output, stats)) continue;
       const { transformSync } = await import("rolldown/utils");
-      const { code, errors } = transformSync(source, readFileSync(source, "utf8"), OPTIONS);
+      const { code, errors, map } = transformSync(source, readFileSync(source, "utf8"), OPTIONS);
       messages.push(...errors.map(({ message }) => message));
       if (errors.length > 0) continue;
       mkdirSync(dirname(output), { recursive: true });
-      writeFileSync(output, code);
+      const original = { sources: [relative(dirname(output), source)], sourcesContent: undefined };
+      writeFileSync(`${output}.map`, JSON.stringify({ ...map, ...original }));
+      writeFileSync(output, `${code}//# sourceMappingURL=${basename(output)}.map\n`);
       utimesSync(output, stats.mtimeMs / 1000, stats.mtimeMs / 1000);
     }
   }

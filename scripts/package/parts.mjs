@@ -8,6 +8,8 @@ import { manifestOf } from "../install.mjs";
 /** Matches a comment line, which is left unchanged, or the specifier of an import, export, `require` or `resolve`. */
 const IMPORT =
   /^[ \t]*(?:\/\/|\/\*\*|\* ).*$|(?<=(?:[}*]|\b(?:import|as|type) \S+) from |^import |\b(?:import|require|(?:meta|require)\.resolve)\(\s*)(["'])([\w@./:-]+)\1/gm;
+/** The sources and their maps are not shipped, and bundlers warn of a link to a missing map. */
+const MAP_LINK = /^\/\/# sourceMappingURL=.*\.js\.map\n/m;
 const CODE_FILE = /\.(?:[cm]?js|d\.ts)$/;
 
 /** Every package in `root/packages`, as `{ folder, manifest }`. */
@@ -79,7 +81,7 @@ export function withRelativeImports(text, file, parts) {
 export function makeImportsRelative(root, write = writeFileSync, parts = partsIn(root)) {
   for (const file of parts.flatMap(codeFiles)) {
     const text = readFileSync(file, "utf8");
-    const changed = withRelativeImports(text, file, parts);
+    const changed = withRelativeImports(text, file, parts).replace(MAP_LINK, "");
     if (changed !== text) write(file, changed);
   }
 }

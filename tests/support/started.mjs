@@ -9,7 +9,7 @@ import { marksOf } from "../../scripts/suite/marks.mjs";
  * the command asks ps(1) where there is no /proc.
  */
 const UNASKED =
-  /\/store\/dist\/disk\/file-system-space\.js|\/kit\/dist\/directory\.js|\/cli\/dist\/cluster-dir\/process\.js/;
+  /\/(?:store\/\w+\/disk\/file-system-space|kit\/\w+\/directory|launcher\/\w+\/cluster-dir\/process)\./;
 const FRAMES = 40;
 
 let started = {};
@@ -28,7 +28,7 @@ function noticeProcess(file) {
 
 /** Every node listens when it starts. The stack tells it from other servers, so the node needs no hook for tests. */
 function noticeNode() {
-  if (callers().includes("/node/dist/start-node.js")) started.nodes = "a node";
+  if (/\/node\/\w+\/start-node\./.test(callers())) started.nodes = "a node";
 }
 
 function callers() {

@@ -8,6 +8,8 @@ const { pathToFileURL } = require("node:url");
 const { CodeCache } = require("./code-cache.cjs");
 
 const BUNDLE = paths.join(__dirname, "..", "dist", "bundle");
+/** This is not joined from literals, or tools that trace files would ship the whole folder. */
+const ROOT = __dirname.split(paths.sep).slice(0, -3).join(paths.sep);
 const requireInstalled = createRequire(paths.join(BUNDLE, "command.cjs"));
 /** @type {Map<string, { exports: object }>} */
 const chunks = new Map();
@@ -45,24 +47,23 @@ function loadChunk(/** @type {string} */ name, /** @type {CodeCache} */ cache) {
   return chunk.exports;
 }
 
-/** Makes stack traces name the unbundled modules. V8 formats a trace only when `stack` is first read. */
-function translateStackTraces() {
+/** Makes stack traces name the unbundled modules, or their sources. V8 formats a trace only when `stack` is first read. */
+exports.translateStackTraces = function translateStackTraces() {
   const format = Error.prepareStackTrace?.bind(Error);
   if (format === undefined) return;
   Error.prepareStackTrace = (error, frames) => {
     const trace = format(error, frames);
     try {
-      return require("./stack-traces.cjs").translate(trace, BUNDLE);
+      return require("./stack-traces.cjs").translate(trace, ROOT);
     } catch {
       // A process that has run out of file descriptors still needs its trace.
       return trace;
     }
   };
-}
+};
 
 /** Runs the command line, whose first word is `command`. */
 exports.runBundle = function runBundle(/** @type {string} */ command) {
-  translateStackTraces();
   // Each command has its own cache, which holds the functions that this command calls.
   const cache = new CodeCache(process.env, `${BUNDLE} ${command}`);
   if (command === "node") {

@@ -11,8 +11,8 @@ if (require.main === module && process.argv[2] === "node" && process.argv[3] ===
   require("@raftkv/launcher/node-process").restartTuned();
 // In a source checkout, `raftkv` first brings the build up to date. Programs that run this file by its path skip that.
 const stamp = `${__dirname}/../../../scripts/checkout/stamp.cjs`;
-if (process.argv[1].endsWith("/raftkv") && require("node:fs").existsSync(stamp))
-  require(stamp).beforeCommand();
+const isCheckout = require("node:fs").existsSync(stamp);
+if (isCheckout && process.argv[1].endsWith("/raftkv")) require(stamp).beforeCommand();
 
 /** Reports a missing or broken build. Node.js would exit with 1, which raftkv reserves for a negative answer. */
 async function failToLoad(/** @type {unknown} */ failure) {
@@ -24,12 +24,17 @@ async function failToLoad(/** @type {unknown} */ failure) {
   process.exitCode = 2;
 }
 
-// Tests that patch modules as they load need the separate modules.
-if (process.env.RAFTKV_TEST_UNBUNDLED === "1") import("../dist/main.js").catch(failToLoad);
-else {
-  try {
-    require("./load-bundle.cjs").runBundle(process.argv[2] ?? "");
-  } catch (error) {
-    void failToLoad(error);
-  }
+/** Debuggers and coverage tools find the sources only through the maps of the separate modules. */
+const isObserved = () =>
+  Boolean(process.env.NODE_V8_COVERAGE || (process.features.inspector && require("node:inspector").url()));
+
+try {
+  const { runBundle, translateStackTraces } = require("./load-bundle.cjs");
+  translateStackTraces();
+  // Tests that patch modules as they load need the separate modules too.
+  if (process.env.RAFTKV_TEST_UNBUNDLED === "1" || (isCheckout && isObserved()))
+    import("../dist/main.js").catch(failToLoad);
+  else runBundle(process.argv[2] ?? "");
+} catch (error) {
+  void failToLoad(error);
 }

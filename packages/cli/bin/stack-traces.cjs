@@ -1,12 +1,16 @@
-// Translates positions in the bundle to positions in the compiled modules. Node.js's `SourceMap` is not used because
-// it builds an object for each of several hundred thousand mappings, which would stall a node that logs an error.
+// Translates positions in a bundle to the compiled modules, and in a checkout onward to the sources. Node.js's `SourceMap`
+// is not used because it builds an object for each of several hundred thousand mappings, which would stall a node that
+// logs an error. `--enable-source-maps` would also read every map at the start.
 "use strict";
-const { readFileSync } = require("node:fs");
+const { existsSync, readFileSync } = require("node:fs");
 const paths = require("node:path");
+const { pathToFileURL } = require("node:url");
 
 const BASE64 = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 const DIGITS = new Int8Array(128).fill(-1);
 for (let digit = 0; digit < BASE64.length; digit += 1) DIGITS[BASE64.charCodeAt(digit)] = digit;
+/** The path from the root to a script that is neither hidden nor a library's. */
+const FILE = /(?:[/\\](?!node_modules)\w[\w.-]*)+\.c?js/;
 /** @type {Map<string, string>} */
 const translated = new Map();
 
@@ -48,22 +52,23 @@ function locate(/** @type {string} */ mappings, /** @type {{ line: number, colum
   return found;
 }
 
-/** Returns `trace` with every position in a chunk of the directory `bundle` replaced. */
-exports.translate = function translate(/** @type {string} */ trace, /** @type {string} */ bundle) {
-  const inBundle = new RegExp(`(${bundle.replaceAll(/\W/g, "\\$&")}.[\\w.-]+\\.cjs):(\\d+):(\\d+)`, "g");
-  const unknown = [...trace.matchAll(inBundle)].filter(([position]) => !translated.has(position));
+/** Returns `trace` with every position replaced that is in a file below `root` with a map. */
+exports.translate = function translate(/** @type {string} */ trace, /** @type {string} */ root) {
+  const prefixes = [pathToFileURL(root).href, root].map((prefix) => prefix.replaceAll(/\W/g, "\\$&"));
+  const compiled = new RegExp(`(?:${prefixes.join("|")})(${FILE.source}):(\\d+):(\\d+)`, "g");
+  const unknown = [...trace.matchAll(compiled)].filter(([position]) => !translated.has(position));
   // A client can cause errors, so each chunk's map is read only once for a trace, and a known position costs nothing (C5).
   for (const file of new Set(unknown.map(([, name]) => name))) {
     const matches = unknown.filter(([, name]) => name === file);
-    const map = JSON.parse(
-      readFileSync(paths.join(bundle, `${paths.basename(file, ".cjs")}.map.json`), "utf8"),
-    );
+    const path = paths.join(root, file.endsWith(".cjs") ? file.replace(/cjs$/, "map.json") : `${file}.map`);
+    const map = existsSync(path) ? JSON.parse(readFileSync(path, "utf8")) : { mappings: "" };
     const wanted = matches.map(([, , line, column]) => ({ line: line - 1, column: column - 1 }));
     for (const [index, found] of locate(map.mappings, wanted).entries()) {
       const [position] = matches[index];
-      const source = found && `${paths.join(bundle, map.sources[found[0]])}:${found[1] + 1}:${found[2] + 1}`;
-      translated.set(position, source ?? position);
+      const source =
+        found && `${paths.join(path, "..", map.sources[found[0]])}:${found[1] + 1}:${found[2] + 1}`;
+      translated.set(position, source === null ? position : translate(source, root));
     }
   }
-  return trace.replaceAll(inBundle, (position) => translated.get(position));
+  return trace.replaceAll(compiled, (position) => translated.get(position));
 };
