@@ -5,9 +5,10 @@ import { availableParallelism } from "node:os";
 import { join, relative, resolve } from "node:path";
 import { run } from "./child.mjs";
 import { inTemporaryFolder } from "./package/steps.mjs";
-import { compiledPath, filesOf, sourcePath, testFiles } from "./suite/files.mjs";
+import { filesOf, testFiles } from "./suite/files.mjs";
 import { TIERS } from "./suite/marks.mjs";
 import { MOCHA, runMocha } from "./suite/mocha.mjs";
+import { watch } from "./suite/watch.mjs";
 
 /** Short tests often wait for nodes and timers, so a processor takes two workers. The long run's loads keep it busy with one. */
 const workersPerProcessor = (tiers) => (tiers.includes("long") ? 1 : 2);
@@ -48,10 +49,7 @@ export function mochaArguments(args) {
       `"${bare.join('", "')}" names no file: give a path, or -g for a part of the tests' titles`,
     );
   }
-  const given = args.map((argument, index) =>
-    isPath(argument, index, args) ? compiledPath(argument) : argument,
-  );
-  return args.some(isPath) ? given : [...given, ...testFiles()];
+  return args.some(isPath) ? args : [...args, ...testFiles()];
 }
 
 /** @throws {Error} the variable is set to something else. */
@@ -136,7 +134,9 @@ export async function test(tiers, args, folder = "") {
   console.log(`RAFTKV_SEED=${seed}`);
   if (given !== null) {
     if (tiers.length < TIERS.length) delete env.RAFTKV_TEST_TIERS;
-    return run(process.execPath, [MOCHA, ...given], { env });
+    const others = given.filter((word) => word !== "--watch" && word !== "-w");
+    if (others.length < given.length) return watch(others, env);
+    return run(process.execPath, [MOCHA, ...given], { env: { ...env, RAFTKV_TEST_BUILT: "1" } });
   }
   console.log(
     `${files.length} test files${isShare ? ` of share ${share}` : ""}, in ${workers} processes, the slow ones first`,
@@ -164,10 +164,5 @@ export function inPackage(folder, args) {
     isPath(word, at, args) ? relative(".", resolve(folder, word)) : word,
   );
   if (args.length === 0 || args.some(isPath)) return given;
-  return [
-    ...given,
-    ...testFiles()
-      .filter((file) => file.startsWith(`${folder}/`))
-      .map(sourcePath),
-  ];
+  return [...given, ...testFiles().filter((file) => file.startsWith(`${folder}/`))];
 }

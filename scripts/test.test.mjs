@@ -11,15 +11,9 @@ describe("npm test", () => {
     expect(mochaArguments(["--bail"])).to.deep.equal(["--bail", ...everything]);
   });
 
-  it("runs the compiled file of a source, and nothing else", () => {
-    expect(mochaArguments(["packages/cli/test/input/usage.ci.test.ts", "--bail"])).to.deep.equal([
-      "packages/cli/dist-test/input/usage.ci.test.js",
-      "--bail",
-    ]);
-    expect(mochaArguments(["scripts/test.test.mjs"])).to.deep.equal(["scripts/test.test.mjs"]);
-    expect(mochaArguments(["packages/raft/test/**/*.test.ts"])).to.deep.equal([
-      "packages/raft/dist-test/**/*.test.js",
-    ]);
+  it("runs the named files, and nothing else", () => {
+    for (const args of [["scripts/test.test.mjs", "--bail"], ["packages/raft/test/**/*.test.ts"]])
+      expect(mochaArguments(args)).to.deep.equal(args);
   });
 
   it("ends with 2 for a file that is not there, instead of running everything", async () => {
@@ -57,7 +51,7 @@ describe("pnpm -r test", () => {
       "-g",
       "a/b",
     ]);
-    expect(needed("-g", "a")).to.include("tests/checker/test/set.test.ts");
+    expect(needed("-g", "a")).to.include("tests/checker/dist-test/set.test.js");
     expect(needed("-g", "a").filter((word) => !word.startsWith("tests/checker/"))).to.deep.equal(["-g", "a"]);
   });
 });

@@ -57,4 +57,4 @@ function beforeCommand() {
   if (status !== 0) process.exit(BROKEN_BUILD);
 }
 
-module.exports = { STAMP, beforeCommand, inputs, isBundled, isVisible, stamp };
+module.exports = { STAMP, beforeCommand, inputs, isBundled, isVisible, stamp, stampOf };

@@ -61,6 +61,19 @@ describe("the package raftkv, laid out", () => {
       expect(printed.trim()).to.equal(manifest.version);
     }));
 
+  it("names its own modules in the command's traces, and links to no map that it lacks", () =>
+    inTemporaryFolder(async (folder) => {
+      layOut(".", folder);
+      symlinkSync(resolve("node_modules"), join(folder, "node_modules"));
+      const program = `const write = process.stdout.write.bind(process.stdout);
+        process.stdout.write = () => write(new Error().stack);
+        process.argv = [process.execPath, "command", "--version"];
+        require("./packages/cli/bin/raftkv.cjs");`;
+      const stack = await step([process.execPath, "--eval", program], { cwd: folder });
+      const [, file] = /(packages\/\w+\/dist\/[\w/-]+\.js):\d+/.exec(stack);
+      expect(readFileSync(join(folder, file), "utf8")).not.to.include("sourceMappingURL");
+    }));
+
   it("loads the client from one bundle, whose maps lead to the separate modules", () =>
     inTemporaryFolder(async (folder) => {
       layOut(".", folder);

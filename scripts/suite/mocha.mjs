@@ -29,7 +29,12 @@ export async function runMocha(files, { args = [], env, cwd = ".", silenceMs, ou
   const child = spawn(process.execPath, [...engineFlags(), MOCHA, ...reporter, ...args, ...files], {
     cwd,
     // Node.js 20 spends 0.1 s reading the extra certificates at each start, which only the test of the installs needs.
-    env: { ...env, NODE_EXTRA_CA_CERTS: "", RAFTKV_TEST_CA_CERTS: env.NODE_EXTRA_CA_CERTS },
+    env: {
+      ...env,
+      RAFTKV_TEST_BUILT: "1",
+      NODE_EXTRA_CA_CERTS: "",
+      RAFTKV_TEST_CA_CERTS: env.NODE_EXTRA_CA_CERTS,
+    },
     stdio: ["ignore", output, output, "ipc"],
     detached: true,
   });
