@@ -72,6 +72,7 @@ export function writeTinyCheckout(root) {
         "README.md",
         "CHANGELOG.md",
         "docs/a.md",
+        "contrib/prometheus/a.yml",
         "LICENSE",
         "pnpm-lock.yaml",
         "pnpm-workspace.yaml",
