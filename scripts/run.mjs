@@ -1,7 +1,7 @@
 // Every script starts here, so `npm start` and `npm test` work in a fresh clone that has only Node.js and npm.
 // It waits for other commands in this checkout, installs and builds whatever is outdated, and runs the task.
 import { existsSync } from "node:fs";
-import { dirname, join, relative } from "node:path";
+import { dirname, join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 
 try {
@@ -44,7 +44,10 @@ const TASKS = {
     return test(["quick", "ci"], inPackage(folder, args), `${folder}/`);
   },
   lint: Object.assign(async () => (await import("./lint.mjs")).lint(), { types: "checked" }),
-  format: (args) => run(join("node_modules", ".bin", "oxfmt"), args),
+  format: async (args) => {
+    (await import("./boundaries.mjs")).writeReferences();
+    return run(join("node_modules", ".bin", "oxfmt"), args);
+  },
 };
 
 /** These tasks install and build by themselves, because they need less, or keep other commands waiting for longer. */
@@ -58,7 +61,8 @@ const SELF_BUILDING = {
 };
 
 function compiled(path, args) {
-  if (existsSync(path)) return run(process.execPath, [path, ...args]);
+  const sourceLines = `--require=${resolve("tests/support/source-lines.cjs")}`;
+  if (existsSync(path)) return run(process.execPath, [sourceLines, path, ...args]);
   console.error(`error: ${path} is missing although the build passed`);
   return 2;
 }

@@ -36,12 +36,12 @@ describe("the bundled command", () => {
     });
   }
 
-  it("names the separate modules and their lines in a stack trace", async () => {
+  it("names the sources and their lines in a stack trace", async () => {
     const env = preloading("process.stdout.write = () => console.error(new Error().stack);");
     const positions = ([, trace]: [unknown, string]) =>
-      trace.match(/packages\/cli\/dist\/[\w/.-]+:\d+/g)?.slice(0, 2);
+      trace.match(/packages\/cli\/src\/[\w/.-]+:\d+/g)?.slice(0, 2);
     const expected = positions(await run("--version", { ...env, ...UNBUNDLED }));
-    expect(expected?.[0]).to.contain("dist/command-line.js:");
+    expect(expected?.[0]).to.contain("src/command-line.ts:");
     expect(positions(await run("--version", env))).to.deep.equal(expected);
   });
 
