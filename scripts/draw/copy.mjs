@@ -2,6 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
+import { packageFolders } from "../install.mjs";
 import { runMocha } from "../suite/mocha.mjs";
 import { probe } from "./sites.mjs";
 
@@ -24,6 +25,7 @@ export function makeCopy(root, top, sites) {
       imported + (firstId === -1 ? code : probe(file, code, (at) => firstId + at).code),
     );
   }
+  execFileSync(process.execPath, ["scripts/strip-types.mjs", ...packageFolders()], { cwd: top });
   execFileSync(process.execPath, ["scripts/bundle.mjs"], { cwd: top });
 }
 

@@ -6,17 +6,17 @@ const POSITIONS = "packages/node/test/group/positions.ci.sim.test.ts";
 
 export const IN_WHOLE_NODES: readonly Control[] = [
   {
-    name: "forgotten answers",
-    about: "a restarted member forgets the writes that it has answered (C10)",
+    name: "forwarded twice",
+    about: "a write that is forwarded again gets a new number (C10)",
     seed: 1,
     patches: [
       {
-        file: "packages/node/src/service/forward/answered-writes.ts",
-        original: "index > 0 ? index : (group.firstReadIndex ?? Infinity);",
-        replacement: "index;",
+        file: "packages/node/src/service/forward/forwarder.ts",
+        original: "if (call.session !== this.#session.id) this.#session.add(call);",
+        replacement: "this.#session.remove(call); this.#session.add(call);",
       },
     ],
-    trial: seeds("whole", "--workloads", "etcd", "--faults", "kill"),
+    trial: seeds("whole", "--workloads", "etcd-model"),
   },
   {
     name: "header of another revision",
