@@ -20,6 +20,7 @@ import type { ClientOrigin, PeerHello, PeerIdentity, PeerRefusalCode } from "@ra
 import { clearTimeout, performance, setTimeout } from "@raftkv/base/timers";
 import { Periodic } from "../scheduling/periodic.js";
 import { ConnectionGate, remoteOf } from "../net/connection-gate.js";
+import { STOP_ALL } from "./formation/check-peer.js";
 import type { PeerRefusal } from "./formation/peer-refusals.js";
 import type { HostPort } from "../settings/host-port.js";
 import { createHttpServer } from "../net/http-server.js";
@@ -293,7 +294,7 @@ export class PeerAcceptor {
         code: "UNSUPPORTED_VERSION",
         message:
           `${hello.name} speaks peer protocol ${hello.versionMin} to ${hello.versionMax}, ` +
-          `${name} speaks ${PEER_VERSION_MIN} to ${PEER_VERSION_MAX}`,
+          `${name} speaks ${PEER_VERSION_MIN} to ${PEER_VERSION_MAX}: ${STOP_ALL}`,
       };
     }
     if (hello.to === name) return this.#options.meet(hello);

@@ -3,7 +3,7 @@ import { performance } from "@raftkv/base/timers";
 /** A queue may yield for this many times as long as its large jobs took, which leaves a flood over a third of the time. */
 const YIELD_FACTOR = 1.75;
 const CREDIT_MS_MAX = 250;
-/** A job that has waited this long yields no more, because older clients have their renewals behind it. */
+/** A job that has waited this long yields no more, because a lease's renewal may be queued behind it. */
 const WAIT_MS_MAX = 1_000;
 
 /**

@@ -93,18 +93,8 @@ describe("leader leases (R19)", () => {
       for (const { leaderLeases } of await cluster.statuses()) expect(leaderLeases).to.deep.equal(SETTINGS);
     }));
 
-  it("are refused while a member is too old to honour them, or if the margin is too large", () =>
-    simulate({ partsOf: { n2: { logFormat: 2 } } }, async (cluster) => {
-      const refused = await setLeases(cluster, 20);
-      expect(refused).to.include({ op: REPLY_ERROR, code: "LEASES_REFUSED" });
-      expect(refused).to.have.property("message").that.includes("one understands formats up to 2");
-      expect(await setLeases(cluster, null), "they may be switched off").to.include({
-        op: Op.leaderLeasesSet,
-      });
-      await cluster.stop("n2");
-      cluster.partsOf.delete("n2");
-      await cluster.start("n2");
-      await until("the format is raised", async () => (await cluster.leader()).logFormat !== 2);
+  it("are refused if the margin is too large", () =>
+    simulate({}, async (cluster) => {
       await switchOn(cluster);
       expect(await setLeases(cluster, 90)).to.include({
         code: "LEASES_REFUSED",

@@ -2,8 +2,8 @@ import { expect } from "chai";
 import { decodePing, encodeSpacePing, encodeFitnessPing } from "../../dist/peer/pings.js";
 
 const hex = (digits: string): Buffer => Buffer.from(digits.replaceAll(" ", ""), "hex");
-const short = { priority: 7, isFit: true, isStopping: false, hasHungLately: true };
-const fitness = { ...short, reachedVoters: 3, syncMs: 258, shipsFromIndex: 2 };
+const state = { priority: 7, isFit: true, isStopping: false, hasHungLately: true };
+const fitness = { ...state, reachedVoters: 3, syncMs: 258, shipsFromIndex: 2 };
 const report = { level: 2, headroomBytes: -2, storeBytes: 1 } as const;
 const runId = "b".repeat(24);
 /** Released versions send these bytes. */
@@ -21,10 +21,6 @@ const PINGS = [
 describe("the pings between members", () => {
   it("are decoded by kind", () => {
     for (const [bytes, ping] of PINGS) expect(decodePing("S", bytes)).to.deep.equal(ping);
-  });
-
-  it("ignore the short report of fitness, which releases up to 0.12.0 send after the whole one", () => {
-    expect(decodePing("S", hex("07 05"))).to.equal(null);
   });
 
   it("keep their bytes", () => {

@@ -17,16 +17,13 @@ export const PEER_PATH = "/v1/peer";
 /** An upgrade header with the dialing node's name, for logs and proxies. Only the hello is authoritative. */
 export const PEER_NAME_HEADER = "x-raftkv-member";
 
-/** Version 1 is read only so that its nodes get the same refusal as all others before 0.10.0. */
-export const PEER_VERSION_MIN = 1;
+export const PEER_VERSION_MIN = 2;
 export const PEER_VERSION_MAX = 2;
 
 /** This is ample for a hello that lists the maximum number of members. */
 export const PEER_HELLO_BYTES_MAX = 64 * 1024;
 
 const MAGIC = "raftkv-peer";
-/** The log format assumed for an old node that does not report one. */
-const DEFAULT_LOG_FORMAT = 1;
 
 /** Each lane is a separate connection, so that heartbeats and votes never queue behind entries or snapshots (C5). */
 export const LANES = ["control", "bulk", "snapshot"] as const;
@@ -202,8 +199,8 @@ function identityFromWire(fields: readonly unknown[]): PeerIdentity {
   const [
     members,
     membersIndex,
-    restored = null,
-    logFormat = DEFAULT_LOG_FORMAT,
+    restored,
+    logFormat,
     floors,
     auto = null,
     voters = null,

@@ -24,8 +24,7 @@ import type { VitalsMessage } from "./vitals.js";
  * - `done`: the follower has installed the snapshot.
  *
  * Earlier releases close the connection on an unknown code, so later notices reuse these kinds with the id 0:
- * - `ack` with a `next` of 0 comes from senders up to 0.12.0, and is ignored.
- * - `ack` with any other `next` asks a member to keep the log after that index, for use after the snapshot (R35).
+ * - `ack` asks a member to keep the log after the index `next`, for use after the snapshot (R35).
  * - `chunk` has no bytes, and its `number` is the sender's estimate of the snapshot's size.
  * - `done` from the follower says that the installed snapshot came from an earlier leader.
  *

@@ -12,19 +12,9 @@ export interface LeasesChange {
 /** Leader leases need followers that refuse to vote while a lease runs. This is the first log format to ensure that. */
 const LEASES_FORMAT = 3;
 
-/** The current log format, and the newest that every member supports. Each is null while it is unknown. */
-export interface KnownFormats {
-  readonly inForce: number | null;
-  readonly ofAll: number | null;
-}
-
-/** Returns why leases cannot be enabled yet, or null. An older member could vote during the leader's lease (R8). */
-export function leasesRefusal({ inForce, ofAll }: KnownFormats): RequestRefusal | null {
+/** Returns why leases cannot be enabled yet, or null (R8). `inForce` is the log format, or null while it is unknown. */
+export function leasesRefusal(inForce: number | null): RequestRefusal | null {
   if (inForce !== null && inForce >= LEASES_FORMAT) return null;
-  if (ofAll !== null && ofAll < LEASES_FORMAT) {
-    const message = `leases need members that understand format ${LEASES_FORMAT} of the log, and one understands formats up to ${ofAll}: upgrade it first`;
-    return { code: "LEASES_REFUSED", message };
-  }
   return unavailable(
     `leases need format ${LEASES_FORMAT} of the log, which takes effect once every member is reachable and understands it`,
   );

@@ -55,8 +55,6 @@ export interface MembersOptions {
   readonly onReplacing: (name: string) => void;
   /** Returns the current log format, or null unless this server leads and no format change is in flight. */
   readonly logFormat: () => number | null;
-  /** Returns the newest log format that every member supports, or null if some member is unreachable. */
-  readonly formatOfAll: () => number | null;
   /** Called when a new configuration takes effect, and again when it is committed (R21). */
   readonly onConfiguration: (configuration: Configuration, index: LogIndex, isCommitted: boolean) => void;
 }
@@ -279,9 +277,9 @@ export class Members {
   }
 
   #beginLeases(request: QueuedRequest, { lease }: LeasesChange): void {
-    const { formatOfAll, logFormat, raft, step } = this.#options;
+    const { logFormat, raft, step } = this.#options;
     const isUnchanged = isSameLease(lease, raft.configuration.lease ?? null);
-    const refusal = lease === null ? null : leasesRefusal({ inForce: logFormat(), ofAll: formatOfAll() });
+    const refusal = lease === null ? null : leasesRefusal(logFormat());
     if (isUnchanged) this.#succeed(request);
     else if (refusal !== null) request.requester?.refused(refusal);
     else {

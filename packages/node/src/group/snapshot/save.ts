@@ -10,7 +10,7 @@ import type { Chunks } from "./transfer.js";
  */
 export type TakePiece = (bytes: Uint8Array) => Promise<void>;
 
-/** What a client may ask of its snapshot. Earlier releases ask for neither. */
+/** What a client may ask of its snapshot. */
 export interface SaveWishes {
   readonly withStamps?: boolean;
   /** Lifts the bandwidth limit while no clients are active. */

@@ -19,8 +19,6 @@ export const TAKES_FILES = 256 + STORE_FORMAT;
 type StreamMessage = { readonly term: Term; readonly transfer: number } & SnapshotBody;
 
 type Notice =
-  /** Senders up to 0.12.0 send this for the sake of older receivers. It is ignored. */
-  | { readonly kind: "quiet" }
   /** The sender estimates the snapshot's size, so that the receiver can show progress. */
   | { readonly kind: "size"; readonly bytes: number }
   /** The receiver asks every member to keep the entries that follow its snapshot (R35). */
@@ -39,8 +37,6 @@ export function toWire(message: TransferMessage): StreamMessage {
   if ("transfer" in message) return message;
   const head = { term: message.term, transfer: NO_STREAM };
   switch (message.kind) {
-    case "quiet":
-      return { ...head, kind: "ack", next: 0 };
     case "keepLog":
       return { ...head, kind: "ack", next: message.afterIndex };
     case "size":
@@ -58,7 +54,6 @@ export function fromWire(message: StreamMessage): TransferMessage {
   const { term } = message;
   switch (message.kind) {
     case "ack":
-      if (message.next === 0) return { term, kind: "quiet" };
       return { term, kind: "keepLog", afterIndex: logIndex(message.next) };
     case "chunk":
       return { term, kind: "size", bytes: message.number };

@@ -44,9 +44,9 @@ export class AddressBook {
   }
 
   /**
-   * Returns the member list to send to peers. Older versions dial only the address in this list, so a member that has
-   * moved is listed at its advertised address. A member that still answers at its configured address keeps that
-   * address, because the advertised one may be unreachable, for example behind port forwarding.
+   * Returns the member list to send to peers. A member that has moved is listed at its advertised address, so that
+   * they can dial it there. A member that still answers at its configured address keeps that address, because the
+   * advertised one may be unreachable, for example behind port forwarding.
    */
   asHeard(members: readonly PeerMember[]): readonly PeerMember[] {
     return members.map((member) => {

@@ -27,6 +27,9 @@ interface OwnState extends Roster {
  */
 const MEMBER_FORMAT_MIN = 14;
 
+/** The advice for two members whose versions cannot run together. */
+export const STOP_ALL = "stop all nodes, upgrade them, and start them again";
+
 export const NOT_THEIRS: PeerRefusal = {
   code: "UNKNOWN_MEMBER",
   message: "this node is not a member of that cluster",
@@ -98,9 +101,7 @@ export function checkPeer(formation: OwnState, peer: PeerIdentity): PeerRefusal 
   if (peer.logFormat < MEMBER_FORMAT_MIN && peer.runId === undefined) {
     return {
       code: "UNSUPPORTED_VERSION",
-      message:
-        `${peer.name} runs raftkv 0.9.0 or older, which cannot be in one cluster with the version of ${record.name}: ` +
-        "stop all nodes, upgrade them, and start them again",
+      message: `${peer.name} runs raftkv 0.9.0 or older, which cannot be in one cluster with the version of ${record.name}: ${STOP_ALL}`,
     };
   }
   if (formation.formed && peer.logFormat < formation.logFormat) {

@@ -2,23 +2,12 @@ import { expect } from "chai";
 import { isSameLease, leasesOf, leasesRefusal } from "../../../dist/group/members/leases.js";
 import { configurationWith, statusWith } from "../../support/core-values.js";
 
-// Leader leases need log format 3. `inForce` is the log's current format, and `ofAll` is the newest that all members
-// support. Null means unknown.
-
 const LEASE = { electionTimeoutMicros: 500_000, marginPercent: 10 };
 
 describe("leasesRefusal (R8)", () => {
-  it("allows leases once format 3 is in force", () => {
-    expect(leasesRefusal({ inForce: 3, ofAll: null })).to.equal(null);
-  });
-
-  it("refuses for good only if a member is known to be too old", () => {
-    for (const inForce of [null, 2])
-      expect([2, 3, null].map((ofAll) => leasesRefusal({ inForce, ofAll })?.code)).to.deep.equal([
-        "LEASES_REFUSED",
-        "UNAVAILABLE",
-        "UNAVAILABLE",
-      ]);
+  it("allows leases only once log format 3 is known to be in force", () => {
+    const codes = [null, 2, 3].map((inForce) => leasesRefusal(inForce)?.code);
+    expect(codes).to.deep.equal(["UNAVAILABLE", "UNAVAILABLE", undefined]);
   });
 });
 

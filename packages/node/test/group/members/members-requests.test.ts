@@ -61,7 +61,6 @@ class Leader {
       replaceAfterTicks: null,
       onReplacing() {},
       logFormat: () => this.logFormat,
-      formatOfAll: () => this.logFormat,
       onConfiguration: (_configuration, _index, isCommitted) => this.reportedCommits.push(isCommitted),
     });
   }
@@ -246,7 +245,7 @@ describe("Members' requests (R20, R21, C1)", () => {
     leader.members.setLeases(lease, leader.requester);
     leader.logFormat = 3;
     leader.members.setLeases(lease, leader.requester);
-    expect(leader.turn()).to.equal("done, LEASES_REFUSED, changeLease");
+    expect(leader.turn()).to.equal("done, UNAVAILABLE, changeLease");
   });
 
   it("turns the leases off whatever the log's format is (R19)", () => {

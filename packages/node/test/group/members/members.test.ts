@@ -84,7 +84,6 @@ function membersOver(raft: FakeRaft, surroundings: Surroundings = {}): Members {
     step: (event) => raft.steps.push(event),
     leader: () => LEADER,
     logFormat: () => formats.inForce,
-    formatOfAll: () => formats.ofPeers,
     places: {
       ...NO_PLACES,
       answered: (name) => answered?.get(name) ?? null,

@@ -11,7 +11,7 @@ describe("LogRetention (R35)", () => {
     const retention = new LogRetention({ self: serverId("A"), idleMs: 100, send() {} });
     retention.received(serverId("B"), { kind: "keepLog", term: term(1), afterIndex: logIndex(5) }, 10);
     retention.received(serverId("C"), { kind: "keepLog", term: term(1), afterIndex: logIndex(8) }, 20);
-    retention.received(serverId("D"), { kind: "quiet", term: term(1) }, 20);
+    retention.received(serverId("D"), { kind: "size", term: term(1), bytes: 1 }, 20);
     for (const [nowMs, lowest] of [
       [109, 5],
       [110, 8],

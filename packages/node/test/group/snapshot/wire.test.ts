@@ -9,7 +9,6 @@ const TERM = term(7);
 
 /** Each message with the bytes that released nodes expect: `[group, code, term, transfer, field…]` in MessagePack. */
 const CASES: [TransferMessage, string][] = [
-  [{ kind: "quiet", term: TERM }, "95 01 04 07 00 00"],
   [{ kind: "keepLog", term: TERM, afterIndex: logIndex(1) }, "95 01 04 07 00 01"],
   [{ kind: "size", term: TERM, bytes: 9 }, "96 01 03 07 00 09 c400"],
   [{ kind: "healRequest", term: HEALING_TERM, leastIndex: logIndex(9) }, "95 01 01 00 00 09"],
