@@ -6,7 +6,7 @@ import type { KeyValue } from "../model/key-value.js";
 import { compare } from "../model/operations.js";
 import type { StreamRecord } from "../model/records.js";
 
-/** The point where a consumer resumes. `next` and `timestampMs` must keep their meaning: release 0.2.0 reads them. */
+/** The point where a consumer resumes. A position that 0.2.0 has stored has only `next` and `timestampMs`. */
 export interface Position {
   /** The sequence number of the first unconsumed record. */
   readonly next: number;

@@ -21,9 +21,6 @@ export interface Claim {
 
 type ClaimKey = Pick<KeyValue<string>, "key" | "value" | "createRevision">;
 
-/** A claim's key ends with a number: a counter below this limit in 0.3.0, and a time in microseconds since then. */
-const SEQUENCE_MAX = 1e14;
-
 /** An in-memory copy of a queue's claims, of the epochs whose lease is alive, and of whether the queue is paused. */
 export class Claims {
   /** The revision at which the claims were read. */
@@ -34,7 +31,7 @@ export class Claims {
   readonly #byKey = new Map<string, Claim>();
   /** The claims that list each version, oldest first. */
   readonly #byVersion = new Map<string, readonly Claim[]>();
-  /** Maps each live epoch to its worker's "host:pid", which a worker of 0.3.0 leaves empty. */
+  /** Maps each live epoch to its worker's "host:pid". */
   readonly #liveEpochs = new Map<string, string>();
 
   constructor(layout: Layout, revision: number, keys: readonly ClaimKey[]) {
@@ -63,7 +60,7 @@ export class Claims {
   }
 
   workerOf(epoch: string): string | null {
-    return this.#liveEpochs.get(epoch) || null;
+    return this.#liveEpochs.get(epoch) ?? null;
   }
 
   /** Returns the oldest claim that lists a version. The answer is meaningful only while the version exists. */
@@ -116,10 +113,9 @@ export class Claims {
   }
 }
 
-/** Returns null for a claim by a worker of 0.3.0. */
-export function claimedAtMsOf({ key }: Claim): number | null {
-  const number = Number(key.slice(key.lastIndexOf("/") + 1));
-  return number > SEQUENCE_MAX ? Math.floor(number / 1000) : null;
+/** A claim's key ends with the time at which it was made, in microseconds. */
+export function claimedAtMsOf({ key }: Claim): number {
+  return Math.floor(Number(key.slice(key.lastIndexOf("/") + 1)) / 1000);
 }
 
 /** Reads those of the given versions that still exist. */

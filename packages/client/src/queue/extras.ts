@@ -1,4 +1,4 @@
-// The fields of a job that 0.3.0 does not know. They form one JSON object at the end of the job's header.
+// The optional fields of a job. They form one JSON object at the end of the job's header.
 
 export type Priority = "high" | "normal" | "low";
 

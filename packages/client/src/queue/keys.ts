@@ -37,7 +37,7 @@ export class Layout {
   /** The prefix of an ordered queue's items. It lies outside the root, but within the queue's permission. */
   readonly folders: string;
   readonly claim: string;
-  /** The claims on entries that are reserved for newer workers. A worker of 0.3.0 does not see them (C17). */
+  /** Workers up to 0.13.0 put the claims on reserved entries here. These count like those under `claim` (C17). */
   readonly claimed: string;
   readonly claimer: string;
   /** This key exists once an ordered worker has run, so that tools know the queue's kind while it is empty. */

@@ -68,12 +68,10 @@ describe("Claims (C15)", () => {
     expect(claims.workers).to.equal(0);
   });
 
-  it("names an epoch's worker, unless it is unknown or of release 0.3.0", () => {
+  it("names an epoch's worker, unless it is unknown", () => {
     const { claims, put } = setUp();
     put(`${LAYOUT.claimer}current`, "host:1");
-    put(`${LAYOUT.claimer}outdated`, "");
-    const workers = ["current", "outdated", "unknown"].map((epoch) => claims.workerOf(epoch));
-    expect(workers).to.deep.equal(["host:1", null, null]);
+    expect(["current", "unknown"].map((epoch) => claims.workerOf(epoch))).to.deep.equal(["host:1", null]);
   });
 
   it("follows the pause, and ignores the queue's other keys", () => {
@@ -88,12 +86,10 @@ describe("Claims (C15)", () => {
 });
 
 describe("claimedAtMsOf", () => {
-  it("reads a time in microseconds from a claim's key, but not the counter of release 0.3.0", () => {
-    const timeOf = (number: number) =>
-      claimedAtMsOf({ key: `${LAYOUT.claim}epoch/${number}`, epoch: "epoch", versions: [] });
+  it("reads a time in microseconds from a claim's key", () => {
     const nowMs = Date.UTC(2030, 0);
-    expect(timeOf(nowMs * 1000 + 1)).to.equal(nowMs);
-    expect(timeOf(7)).to.equal(null);
+    const key = `${LAYOUT.claim}epoch/${nowMs * 1000 + 1}`;
+    expect(claimedAtMsOf({ key, epoch: "epoch", versions: [] })).to.equal(nowMs);
   });
 });
 

@@ -5,13 +5,12 @@ import { isNameInLine, nameAfter, nameInLine, readyAtMsOf } from "../../dist/que
 
 // A waiting job is stored in a key called its entry, whose "plain" name is `<due time>-<creation time>-<tag>`. A high
 // or low priority adds a prefix, so each priority forms a sorted range, a "line". Other new options add the suffix "+".
-// Workers of 0.3.0 take only plain names.
 
 // The creation time is given in microseconds.
 const madeAt7Ms = (dueMs: number) => entryName(dueMs, 7_000, "0".repeat(16));
 
 describe("the name of an entry in a line (C17)", () => {
-  it("is plain only for a job that a worker of 0.3.0 can run", () => {
+  it("is plain only for a job without options", () => {
     const plain = madeAt7Ms(5);
     const names = ([{}, { keepMs: 1 }, { scheduledAtMs: 0 }, { priority: "low", keepMs: 1 }] as const).map(
       (extras) => nameInLine(plain, extras),

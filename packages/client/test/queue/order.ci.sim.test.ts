@@ -6,7 +6,7 @@ import type { Client } from "@raftkv/client";
 import { until } from "@raftkv/kit";
 import { pause as letTimePass, simulate } from "@raftkv/kit/sim";
 import { expect } from "chai";
-import { LONG, QUIET, all, forEver, onOneNode, reaches, storedKeys } from "./scene.js";
+import { LONG, QUIET, all, forEver, onOneNode, reaches } from "./scene.js";
 
 const ROOT = "queues/jobs/v1/";
 /** Each job that is waiting or running is stored in one key under this prefix, its "entry". */
@@ -14,11 +14,6 @@ const ENTRIES = `${ROOT}due/`;
 const PAUSED_KEY = `${ROOT}control/paused`;
 /** A rate limit counts the permits of each window in one key under this prefix. */
 const PERMIT_COUNTERS = `${ROOT}rate/`;
-
-/** A worker of 0.3.0 sees only the entries with a plain name (due time, order, tag), and the claims under `claim/`. */
-function isSeenByOldWorker(key: string): boolean {
-  return /^due\/\d{15}-[0-9a-z]{12}-[0-9a-f]{16}$/.test(key) || key.startsWith("claim/");
-}
 
 /** Stores a job that is due, and has lost the first of its two attempts to a crash of its worker. */
 async function addCrashedJob(client: Client): Promise<void> {
@@ -110,23 +105,6 @@ describe("the priorities of a queue (C17)", () => {
       (await cluster.connect()).queue("jobs").work(({ data }) => seen.push(data));
       await until("both have run", () => seen.length === 2, LONG);
       expect(seen).to.deep.equal(["high", "low"]);
-    }),
-  );
-
-  it(
-    "hide a job that needs a newer worker, and its claim, from workers of 0.3.0",
-    onOneNode(async ({ client, jobs }) => {
-      for (const options of [{ priority: "high" }, { priority: "low" }, { keepMs: 1 }] as const)
-        await jobs.add(0, options);
-      jobs.work(forEver, { concurrency: 4 });
-      await reaches(jobs, { active: 3 });
-      const seenByOld = async () => (await storedKeys(client)).filter(isSeenByOldWorker);
-      expect(await seenByOld()).to.deep.equal([]);
-
-      // These options equal the defaults, so this job needs no newer worker.
-      await jobs.add(0, { priority: "normal", keepMs: 0 });
-      await reaches(jobs, { active: 4 });
-      expect(await seenByOld(), "its entry and its claim").to.have.length(2);
     }),
   );
 

@@ -8,7 +8,7 @@ import type { Batcher } from "./batcher.js";
 import type { Claim } from "../claims.js";
 import type { JobRun } from "./job-run.js";
 import type { QueueContext } from "../context.js";
-import { isEntryName, nameOf } from "../layout.js";
+import { nameOf } from "../layout.js";
 import type { Entry } from "../layout.js";
 
 /** Under contention, a worker chooses at random among this many of the first due jobs. */
@@ -85,21 +85,9 @@ export class ClaimedJobs {
   async claim(candidates: readonly Entry[], isDraining: () => boolean): Promise<void> {
     // A read can put an entry back into the backlog while the entry's claim is on its way.
     const entries = candidates.filter(({ name }) => !this.#byName.has(name));
-    const { claim, claimed } = this.#context.layout;
-    // Jobs with options are claimed under `claimed`, as in stored queues and by the workers of other releases (C17).
-    const newerEntries = entries.filter(({ name }) => !isEntryName(name));
-    const plainEntries =
-      newerEntries.length === 0 ? entries : entries.filter(({ name }) => isEntryName(name));
-    await Promise.all([
-      this.#writeClaim(claimed, newerEntries, isDraining),
-      this.#writeClaim(claim, plainEntries, isDraining),
-    ]);
-  }
-
-  async #writeClaim(prefix: string, entries: readonly Entry[], isDraining: () => boolean): Promise<void> {
     if (entries.length === 0) return;
     this.#sequence = Math.max(this.#sequence + 1, this.#context.clock.shownMs * 1000);
-    const key = `${prefix}${this.#epoch}/${this.#sequence}`;
+    const key = `${this.#context.layout.claim}${this.#epoch}/${this.#sequence}`;
     const size = entries.length;
     const claim = { key, size, sentMs: performance.now(), open: size + 1 };
     this.#openClaimKeys.add(key);
