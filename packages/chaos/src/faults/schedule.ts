@@ -15,8 +15,6 @@ export interface PlannedFault<Cluster> {
 const REST_MS = [500, 3_000] as const;
 /** The probability that a fault from another group overlaps this one. */
 const MIXED = 0.35;
-/** A round is planned for at least this long, so that a seed gives the schedule that it gave in 0.9.0. */
-const ROUND_MS = 30_000;
 
 /** Plans faults for `totalMs`. After the opening, the nemeses take turns, and their order is reshuffled for each cycle. */
 export function planFaults<Cluster>(
@@ -54,5 +52,5 @@ export function planRound<Cluster>(
   random: Random,
 ): PlannedFault<Cluster>[] {
   const neededMs = chosen.reduce((sum, { lastsMs }) => sum + REST_MS[1] + lastsMs[1], 0);
-  return planFaults(chosen, Math.max(ROUND_MS, neededMs), random).slice(0, chosen.length);
+  return planFaults(chosen, neededMs, random).slice(0, chosen.length);
 }
