@@ -40,6 +40,14 @@ function membersNotReady(nodes: readonly NodeRow[], rows: readonly Health[]): st
   return [...new Set([...failing, ...unheard, ...(newest?.awaitedVoters ?? [])])];
 }
 
+/** A node before 0.12.0 has no run id, and its probes do not say who answers. @throws {CliError} UNSUPPORTED_VERSION */
+function requireRecentNodes(nodes: readonly NodeRow[]): void {
+  const old = nodes.find(({ status }) => status !== null && status.runId === undefined)?.status;
+  if (!old) return;
+  const message = `${old.name} runs raftkv ${old.version}, which this command cannot check: stop all nodes and upgrade them, or use the command of 0.13.0`;
+  throw new CliError("UNSUPPORTED_VERSION", EXIT.refused, message);
+}
+
 async function run(
   context: Context,
   argv: ClusterOptions & { readonly ignoreBackup: boolean },
@@ -49,6 +57,7 @@ async function run(
 
   const nodes = await readNodeRows(endpoints, access);
   requireAccess(nodes.filter(({ denial }) => denial === "LOGIN_FAILED"));
+  requireRecentNodes(nodes);
   const reports = await Promise.all(nodes.map((node) => judgeNode(node, { ...access, login: null })));
   const rows = reports.map(({ health }) => health);
 

@@ -1,9 +1,9 @@
 // Judges one node for `raftkv health`. The node names its *condition* at `/reached`, and the table `CONDITIONS` says
-// what each condition means. A node of an older version names none, and is judged by its probes `/health` and `/ready`.
+// what each condition means.
 import { setTimeout as sleep } from "node:timers/promises";
 import { CONDITIONS } from "@raftkv/node/internal/light";
 import type { Answers } from "@raftkv/node/internal/light";
-import { httpRequest, probeOk, probeReason } from "@raftkv/launcher";
+import { httpRequest, probeReason } from "@raftkv/launcher";
 import type { HttpAnswer, Probe, Question, Route } from "@raftkv/launcher";
 import type { NodeRow } from "./node-table.js";
 import type { Sighting } from "./one-process.js";
@@ -48,15 +48,11 @@ export async function judgeNode(row: NodeRow, question: Question): Promise<NodeR
   if (meaning !== undefined) {
     // `command` says whether this command passes. A node gives a reason with every condition that fails it.
     verdict = { ready: meaning.ready, reason: meaning.command ? null : String(statedReason) };
-  } else if (condition !== undefined && statedReason !== undefined) {
-    // A newer node is in a condition that this version does not know, and says what is wrong.
-    verdict = { ready: false, reason: statedReason };
+  } else if (answer.ok) {
+    // A newer node is in a condition that this version does not know, and says if something is wrong.
+    verdict = { ready: statedReason === undefined, reason: statedReason ?? null };
   } else {
-    // The node has not answered, is too old to name a condition, or is newer and has no complaint.
-    const ready = answer.ok ? await probeOk(route, "/ready", question) : answer;
-    verdict = ready.ok
-      ? { ready: true, reason: null }
-      : { ready: false, reason: liveness.failure ?? ready.reason };
+    verdict = { ready: false, reason: liveness.failure ?? answer.reason };
   }
 
   const healthy = meaning?.health ?? liveness.failure === null;

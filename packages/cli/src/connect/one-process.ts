@@ -17,9 +17,6 @@ export interface Sighting {
   readonly node: Identity | null | undefined;
 }
 
-/** A node before 0.12.0 gives no run id. Its pid alone would not do, because containers repeat theirs. */
-const processOf = (node: Sighting["node"]) => node && (node.runId ?? `${node.pid} ${clientOf(node)}`);
-
 /** @throws {CliError} DUPLICATE_MEMBER if the rows and the `further` sightings show two processes for one member. */
 export async function requireOneProcess(
   rows: readonly NodeRow[],
@@ -56,14 +53,14 @@ function listedElsewhere(rows: readonly NodeRow[], question: Question): Promise<
 
 /** Two processes of a member may also be one that has restarted. They have lived at once only if both answer again. */
 async function areTwins(one: Sighting, other: Sighting, question: Question): Promise<boolean> {
-  const awaited = new Set([processOf(one.node), processOf(other.node)]);
+  const awaited = new Set([one.node?.runId, other.node?.runId]);
   const isSameMember =
     one.node?.clusterId && one.node.clusterId === other.node?.clusterId && one.node.name === other.node.name;
   if (!isSameMember || awaited.size === 1) return false;
   for (let look = 0; look < LOOKS_MAX && awaited.size > 0; look += 1) {
     const nodes = await Promise.all([one, other].map(({ route }) => nodeAt(route, question)));
     if (!nodes.some(Boolean)) break;
-    for (const node of nodes) awaited.delete(processOf(node));
+    for (const node of nodes) awaited.delete(node?.runId);
   }
   return awaited.size === 0;
 }

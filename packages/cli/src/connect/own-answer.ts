@@ -4,7 +4,7 @@ import { fieldsOf, httpRequest, normalAddress } from "@raftkv/launcher";
 import type { HttpAnswer, Probe, Question, Route } from "@raftkv/launcher";
 import type { NodeRow } from "./node-table.js";
 
-/** A node of 0.12.0 or newer adds its condition and its identity, `node`, to the answer. */
+/** The node adds its condition and its identity, `node`, to the answer. */
 export const REACHED = "/reached?identify=true";
 
 export type Identity = Pick<NodeStatus, "clusterId" | "name" | "runId"> & Partial<NodeStatus>;
@@ -16,23 +16,18 @@ export const reachedIn = (
 /** Returns the client address that a node's own list gives for it. */
 export const clientOf = ({ members, name }: Identity) => members?.find((one) => one.name === name)?.client;
 
-/**
- * Returns the member's own answer to `/reached`, and the route on which it came. An older node does not say who it is,
- * so its answer counts only on a route that leads to no other member.
- */
+/** Returns the member's own answer to `/reached`, and the route on which it came. */
 export async function askReached(row: NodeRow, question: Question): Promise<[Probe<HttpAnswer>, Route]> {
   const { name, route: first, status } = row;
-  const isOwn = (node: Identity | undefined, route: Route): boolean =>
-    node === undefined
-      ? status?.runId === undefined && leadsOnlyTo(status, route)
-      : node.name === (name ?? node.name) && node.clusterId === (status ?? node).clusterId;
+  const isOwn = (node: Identity | undefined): boolean =>
+    node !== undefined && node.name === (name ?? node.name) && node.clusterId === (status ?? node).clusterId;
   const others = [
     { ...first, member: name ?? undefined },
     { address: (status && clientOf(status)) ?? first.address },
   ];
   for (const route of leadsOnlyTo(status, first) ? [first, ...others] : [...others, first]) {
     const answer = await httpRequest(route, REACHED, question);
-    if (answer.ok ? isOwn(reachedIn(answer).node, route) : route === first) return [answer, route];
+    if (answer.ok ? isOwn(reachedIn(answer).node) : route === first) return [answer, route];
   }
   return [{ ok: false, reason: `no answer at ${first.address} is known to be its own` }, first];
 }

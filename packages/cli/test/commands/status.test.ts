@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { writeCluster } from "@raftkv/launcher";
 import { directoryForEachTest } from "@raftkv/kit";
-import { answerJson, deadEndpoint, fakeNode, statusOf } from "../support/fake-node.js";
+import { answerAs, answerJson, deadEndpoint, fakeNode, statusOf } from "../support/fake-node.js";
 import type { FakeNode } from "../support/fake-node.js";
 import { PATIENTLY, raftkv } from "../support/captured.js";
 
@@ -54,7 +54,7 @@ describe("raftkv status", () => {
 
   it("shows FSM_SYNC_MODE only if some node uses sync, since nosync would alarm a newcomer", async () => {
     const inMode = (name: string, fsmSyncMode: string): Promise<FakeNode> =>
-      start((_, response) => answerJson(response, 200, statusOf({ name, fsmSyncMode })));
+      start(answerAs(statusOf({ name, fsmSyncMode })));
     const [usual, synced] = [await inMode("n1", "nosync"), await inMode("n2", "sync")];
     const dead = await deadEndpoint();
     const shown = async (endpoints: readonly string[], isTTY = false): Promise<string> =>
@@ -110,9 +110,7 @@ describe("raftkv status", () => {
       ["n1", 12],
       ["raftkv-0.eu-central-1a", 123_456_789_012],
     ] as const) {
-      const node = await start((_, response) =>
-        answerJson(response, 200, statusOf({ name, commitIndex, fsmSyncMode: "sync" })),
-      );
+      const node = await start(answerAs(statusOf({ name, commitIndex, fsmSyncMode: "sync" })));
       const text = String(
         (await raftkv(["status", "--endpoints", node.endpoint], { isTTY: true, columns: 80 })).out,
       );
@@ -128,7 +126,7 @@ describe("raftkv status", () => {
   });
 
   it("shows the revision at which the hash was computed, not the node's latest", async () => {
-    const node = await start((_, response) => answerJson(response, 200, statusOf({ hashRevision: 8 })));
+    const node = await start(answerAs(statusOf({ hashRevision: 8 })));
     const { out } = await raftkv(["status", "--endpoints", node.endpoint]);
     expect(out.toString()).to.match(/ 8 +0123456789abcdef$/m);
   });
@@ -146,15 +144,21 @@ describe("raftkv status", () => {
   });
 
   it("shares its warnings with health, which also prints the reason of a /health that passes", async () => {
-    const node = await start(({ url }, response) => {
-      const probe = url === "/health" ? { status: "ok", reason: "ALARM NOSPACE" } : {};
-      answerJson(response, 200, url === "/v1/status" ? statusOf({ clockAlarm: "n2 is ahead" }) : probe);
-    });
+    const probe = { status: "ok", reason: "ALARM NOSPACE" };
+    const node = await start(answerAs(statusOf({ clockAlarm: "n2 is ahead" }), probe));
     const { code, err } = await raftkv(["health", "--endpoints", node.endpoint]);
     expect([code, err]).to.deep.equal([
       0,
       "n1 says: ALARM NOSPACE\na clock is wrong: n2 is ahead. Set the clock, and keep it right with NTP.\n",
     ]);
+  });
+
+  it("shows a node before 0.12.0, which health refuses to judge", async () => {
+    const { endpoint } = await start(answerAs(statusOf({ runId: undefined, version: "0.11.0" })));
+    expect(await raftkv(["status", "--endpoints", endpoint])).to.include({ code: 0 });
+    const { code, err } = await raftkv(["health", "--endpoints", endpoint]);
+    expect(code).to.equal(5);
+    expect(err).to.match(/n1 runs raftkv 0\.11\.0, .* upgrade .*\(UNSUPPORTED_VERSION\)/);
   });
 
   it("makes health fail if one of the nodes finds that the backup has diverged (B3)", async () => {
@@ -164,9 +168,7 @@ describe("raftkv status", () => {
       ["n2", null],
     ] as const) {
       const backup = { location: "/backup", lagMs: 0, revision: null, timeMs: null, failure };
-      const node = await start((_, response) =>
-        answerJson(response, 200, statusOf({ name, serverId: name, backup })),
-      );
+      const node = await start(answerAs(statusOf({ name, serverId: name, backup })));
       endpoints.push(node.endpoint);
     }
     const { code, err } = await raftkv(["health", "--endpoints", endpoints.join(), PATIENTLY]);
@@ -185,7 +187,7 @@ describe("raftkv status", () => {
     ["is no longer in the settings", { backupPromise: stopped }, 1],
   ] as const)
     it(`makes health exit with ${code} if the backup's location ${what}, and with 0 for --ignore-backup`, async () => {
-      const node = await start((_, response) => answerJson(response, 200, statusOf(status)));
+      const node = await start(answerAs(statusOf(status)));
       const health = (...more: string[]) =>
         raftkv(["health", "--endpoints", node.endpoint, PATIENTLY, ...more]);
       const { err, ...found } = await health();
@@ -194,13 +196,13 @@ describe("raftkv status", () => {
     });
 
   it("draws a table on a terminal", async () => {
-    const node = await start((_, response) => answerJson(response, 200, statusOf()));
+    const node = await start(answerAs(statusOf()));
     const { out } = await raftkv(["status", "--endpoints", node.endpoint], { isTTY: true });
     expect(out.toString()).to.contain("│ n1 ");
   });
 
   it("shows an unreachable node as a row that says so, and why on stderr", async () => {
-    const node = await start((_, response) => answerJson(response, 200, statusOf()));
+    const node = await start(answerAs(statusOf()));
     const dead = await deadEndpoint();
     const { code, out, err } = await raftkv(["status", "--endpoints", `${dead},${node.endpoint}`]);
     expect(code).to.equal(0);
@@ -224,7 +226,7 @@ describe("raftkv status", () => {
     });
 
   it("gives one object of one shape for each node with --json", async () => {
-    const node = await start((_, response) => answerJson(response, 200, statusOf()));
+    const node = await start(answerAs(statusOf()));
     const dead = await deadEndpoint();
     const { out } = await raftkv(["status", "--json", "--endpoints", `${node.endpoint},${dead}`]);
     const rows = JSON.parse(out.toString()) as Record<string, unknown>[];
@@ -245,16 +247,14 @@ describe("raftkv status", () => {
   });
 
   it("finds the other members through one endpoint, and names those that do not answer", async () => {
-    const other = await start((_, response) =>
-      answerJson(response, 200, statusOf({ name: "n2", role: "follower" })),
-    );
+    const other = await start(answerAs(statusOf({ name: "n2", role: "follower" })));
     const dead = await deadEndpoint();
     const members = [
       { name: "n2", serverId: "s2", peer: "127.0.0.1:1", client: other.endpoint },
       { name: "n3", serverId: "s3", peer: "127.0.0.1:2", client: dead },
       { name: "n4", serverId: "s4", peer: "127.0.0.1:3", client: null },
     ];
-    const node = await start((_, response) => answerJson(response, 200, statusOf({ members })));
+    const node = await start(answerAs(statusOf({ members })));
     const { out } = await raftkv(["status", "--json", "--endpoints", node.endpoint]);
     const rows = JSON.parse(out.toString()) as Record<string, unknown>[];
     expect(rows.map(({ name, reachable }) => [name, reachable])).to.deep.equal([
@@ -265,7 +265,7 @@ describe("raftkv status", () => {
   });
 
   it("ignores removed members that are still in cluster.json, and finds members that have moved", async () => {
-    const moved = await start((_, response) => answerJson(response, 200, statusOf({ name: "n3" })));
+    const moved = await start(answerAs(statusOf({ name: "n3" })));
     const member = { serverId: "s", peer: "127.0.0.1:1", witness: false };
     const down = await deadEndpoint();
     const members = [
@@ -273,7 +273,7 @@ describe("raftkv status", () => {
       { ...member, name: "n4", client: down },
       { ...member, name: "n5", client: null },
     ];
-    const node = await start((_, response) => answerJson(response, 200, statusOf({ members })));
+    const node = await start(answerAs(statusOf({ members })));
     const clients = [node.endpoint, await deadEndpoint(), await deadEndpoint(), down, await deadEndpoint()];
     const nodes = clients.map((client, at) => {
       return { name: `n${at + 1}`, client, peer: "127.0.0.1:1", pid: null, created: true };
@@ -295,7 +295,7 @@ describe("raftkv status", () => {
     const members: object[] = [];
     const node = await start((request, response) => {
       if (request.url === "/metrics") response.end("");
-      else answerJson(response, 200, statusOf({ members }));
+      else answerAs(statusOf({ members }))(request, response);
     });
     const removed = await deadEndpoint();
     const down = await deadEndpoint();
@@ -316,7 +316,7 @@ describe("raftkv status", () => {
   });
 
   it("says so when the endpoints are of two clusters, and does not compare their nodes", async () => {
-    const one = await start((_, response) => answerJson(response, 200, statusOf({ clusterId: "c1" })));
+    const one = await start(answerAs(statusOf({ clusterId: "c1" })));
     const two = await start((_, response) =>
       answerJson(
         response,
@@ -335,7 +335,7 @@ describe("raftkv status", () => {
 
   it("admin hash exits with 1 only when two members have different hashes at the same index", async () => {
     const hashes = (stateHash: string, stateHashIndex: number, name: string) =>
-      start((_, response) => answerJson(response, 200, statusOf({ name, stateHash, stateHashIndex })));
+      start(answerAs(statusOf({ name, stateHash, stateHashIndex })));
     const nodes = [await hashes("aa", 7, "n1"), await hashes("bb", 8, "n2"), await hashes("cc", 7, "n3")];
     const [one, two, three] = nodes.map(({ endpoint }) => endpoint);
     const apart = await raftkv(["admin", "hash", "--endpoints", `${one},${two}`]);

@@ -32,6 +32,7 @@ export function statusOf(change: Readonly<Record<string, unknown>> = {}) {
     serverId: "s1",
     clusterId: "c1",
     pid: 4711,
+    runId: "r1",
     version: "0.1.0",
     role: "leader",
     term: 3,
@@ -52,6 +53,14 @@ export function statusOf(change: Readonly<Record<string, unknown>> = {}) {
 
 export function answerJson(response: ServerResponse, status: number, value: unknown): void {
   response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(value));
+}
+
+/** Answers as a voter with this status does, at `/reached` too. `health` is the body of its `/health`. */
+export function answerAs(status: ReturnType<typeof statusOf>, health: object = { status: "ok" }) {
+  return ({ url = "" }: IncomingMessage, response: ServerResponse): void => {
+    if (url.startsWith("/reached")) answerJson(response, 200, { condition: "voter", node: status });
+    else answerJson(response, 200, url === "/health" ? health : status);
+  };
 }
 
 /** Returns an address where nothing listens. Neither another test nor a listener on port 0 gets its port. */

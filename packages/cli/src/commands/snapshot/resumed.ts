@@ -8,7 +8,7 @@ export type AskAgain = (path: string) => Promise<IncomingMessage>;
 
 /**
  * Yields the pieces of a snapshot. If the connection drops, or nothing comes for `timeoutMs`, it asks the node for the
- * rest over a new connection. That needs the save's id, which nodes of earlier releases do not send.
+ * rest over a new connection. That needs the save's id, from a header of the first response.
  * @throws the connection's error if the save cannot be resumed.
  */
 export async function* resumed(

@@ -158,7 +158,6 @@ async function receive(
   { address, askAgain, check, timeoutMs, write }: Download,
 ): Promise<Received> {
   const { SnapshotFileParser } = await import("@raftkv/node");
-  // Earlier releases send no estimate.
   const progress = downloadProgress(
     context,
     "saving",
