@@ -7,6 +7,7 @@ import type * as Client from "@raftkv/client";
 import type * as Etcd from "@raftkv/etcd";
 import type * as Node from "@raftkv/node";
 import type * as Protocol from "@raftkv/protocol";
+import type * as PeerProtocol from "@raftkv/protocol/peer";
 
 /** The root of this checkout. */
 export const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
@@ -41,9 +42,9 @@ interface Modules {
   "@raftkv/cli": typeof Cli;
   "@raftkv/client": typeof Client;
   "@raftkv/etcd": typeof Etcd;
-  "@raftkv/etcd/node": typeof Node;
   "@raftkv/node": typeof Node;
   "@raftkv/protocol": typeof Protocol;
+  "@raftkv/protocol/peer": typeof PeerProtocol;
 }
 
 type RunCommandLine = (args: readonly string[], context: object) => Promise<number>;
@@ -97,12 +98,10 @@ export class Build {
     return (await import(pathToFileURL(entry.code).href)) as Modules[Name];
   }
 
-  /** Starts a node in this process that also serves etcd's API, if the build has it. */
+  /** Starts a node in this process that also serves etcd's API. */
   async startNode(options?: Node.NodeOptions): Promise<Node.RunningNode> {
-    if (this.entryPoints.some(({ specifier }) => specifier === "@raftkv/etcd/node"))
-      return (await this.load("@raftkv/etcd/node")).startNode(options);
-    const protocols = this.hasStreams ? [(await this.load("@raftkv/etcd")).etcdApi] : [];
-    return (await this.load("@raftkv/node")).startNode(options, { protocols });
+    const { etcdApi } = await this.load("@raftkv/etcd");
+    return (await this.load("@raftkv/node")).startNode(options, { protocols: [etcdApi] });
   }
 
   /** Streams, expiring keys and users were released together with the package `@raftkv/etcd`. */

@@ -1,5 +1,5 @@
-// 0.11.0 is the reference for CA files that have a root, and 0.12.0 for those that have only intermediates (C9). Each
-// build's clients meet its own node, with every sensible content of the certificate files and the CA files.
+// The last release is the reference for which certificates are accepted (C9). Each build's clients meet its own node,
+// with every sensible content of the certificate files and the CA files.
 import { writeFileSync } from "node:fs";
 import { get } from "node:https";
 import { join } from "node:path";
@@ -7,6 +7,7 @@ import {
   ALONE,
   PATIENCE_MS,
   PATIENT,
+  PATIENTLY,
   byTier,
   closeWithTest,
   skipFor,
@@ -20,9 +21,8 @@ import { expect } from "chai";
 import { TODAY } from "./build.js";
 import type { Build } from "./build.js";
 import { releasedBuild, whyNoReleasedBuild } from "./from-history.js";
-import { RELEASES } from "./releases.js";
+import { LAST_RELEASE } from "./releases.js";
 
-const [WITH_ROOTS, WITHOUT_ROOTS] = [RELEASES[10], RELEASES[11]];
 const IS_CA = new x509.BasicConstraintsExtension(true);
 /** This name constraint permits only the DNS name "a". */
 const ONLY_A = new x509.Extension("2.5.29.30", true, Buffer.from("3007a0053003820161", "hex"));
@@ -76,12 +76,7 @@ async function partiesOf(tiers: number, flaw: Partial<Wanted>): Promise<Party[]>
 }
 
 /** Returns, for each client, whether the library, the command and another member get through to the node. */
-async function outcomes(
-  build: Build,
-  { paths }: Party,
-  clients: readonly Party[],
-  timeoutMs: number,
-): Promise<string[]> {
+async function outcomes(build: Build, { paths }: Party, clients: readonly Party[]): Promise<string[]> {
   const [{ parseNodeOptions, startNode }, { connect }] = [
     await build.load("@raftkv/node"),
     await build.load("@raftkv/client"),
@@ -112,20 +107,11 @@ async function outcomes(
   await until("it leads", async () => (await node.status({ hash: false })).role === "leader");
   const lines: string[] = [];
   for (const { label, paths: files, pems } of clients) {
-    const library = await connect({ endpoints: listenClient, tls: pems, timeoutMs }).then(
+    const library = await connect({ endpoints: listenClient, tls: pems, timeoutMs: PATIENCE_MS }).then(
       (client) => client.close().then(() => "connects"),
       () => "refused",
     );
-    const flags = [
-      "--cacert",
-      files.ca,
-      "--cert",
-      files.cert,
-      "--key",
-      files.key,
-      "--timeout",
-      `${timeoutMs}ms`,
-    ];
+    const flags = ["--cacert", files.ca, "--cert", files.cert, "--key", files.key, PATIENTLY];
     const { exitCode } = await build.command(["status", "--endpoints", listenClient, ...flags]);
     const member = await new Promise((resolve, reject) => {
       const options = { agent: false, cert: pems.cert, key: pems.key, rejectUnauthorized: false };
@@ -144,26 +130,22 @@ async function outcomes(
 
 describe("certificates of one to three tiers (C9)", () => {
   before(function () {
-    skipFor(this, whyNoReleasedBuild(WITH_ROOTS) ?? whyNoReleasedBuild(WITHOUT_ROOTS));
+    skipFor(this, whyNoReleasedBuild(LAST_RELEASE));
   });
 
   for (const [what, flaw] of Object.entries(FLAWS))
     for (const tiers of [1, 2, 3])
       it(`are judged as before, with ${tiers} below ${what}${tiers < 3 || flaw.to ? " @long" : ""}`, async () => {
         const parties = await partiesOf(tiers, flaw);
+        const reference = await releasedBuild(LAST_RELEASE);
         const seen: string[] = [];
         for (const [at, node] of parties.entries()) {
-          const reference = await releasedBuild(node.hasRoot ? WITH_ROOTS : WITHOUT_ROOTS);
           // The short form gives each node a third of the clients.
           const clients = parties.filter(
             ({ hasRoot }, other) => hasRoot === node.hasRoot && (at + other) % byTier(tiers, 1) === 0,
           );
-          const found = await outcomes(TODAY, node, clients, PATIENCE_MS);
-          // 0.11.0 tries again until its time is up if a name constraint is violated.
-          const timeoutMs = node.hasRoot && flaw.extensions ? 100 : PATIENCE_MS;
-          expect(found, `the node has ${node.label}`).to.deep.equal(
-            await outcomes(reference, node, clients, timeoutMs),
-          );
+          const found = await outcomes(TODAY, node, clients);
+          expect(found, `the node has ${node.label}`).to.deep.equal(await outcomes(reference, node, clients));
           if (node.hasRoot) seen.push(...found);
         }
         const isAnyServed = seen.some((line) =>

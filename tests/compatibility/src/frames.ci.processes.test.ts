@@ -3,14 +3,12 @@ import * as forClients from "@raftkv/protocol";
 import * as forPeers from "@raftkv/protocol/peer";
 import { expect } from "chai";
 import { releasedBuild, whyNoReleasedBuild } from "./from-history.js";
-import { RELEASES } from "./releases.js";
+import { LAST_RELEASE } from "./releases.js";
 
 const today = { ...forClients, ...forPeers };
 type Protocol = typeof today;
 type GroupId = Parameters<Protocol["encodePeerFrame"]>[0];
 
-/** 0.10.0 is the last release with an encoder of its own. */
-const RELEASE = RELEASES[11];
 const GROUP = 1 as GroupId;
 /** These numbers lie around the points at which the encoding changes. */
 const COUNTS = [0, 5, 6, 7, 8, 16, 31, 32, 53].flatMap((bits) => [2 ** bits - 1, 2 ** bits]).slice(0, -1);
@@ -72,12 +70,13 @@ function columnsOf(
   return { length: entries.length, sources, numbers: Float64Array.from(numbers) };
 }
 
-describe(`frames, beside those of ${RELEASE.version}`, function () {
+describe(`frames, beside those of ${LAST_RELEASE.version}`, function () {
   let released: Protocol;
 
   before(async function () {
-    skipFor(this, whyNoReleasedBuild(RELEASE));
-    released = (await (await releasedBuild(RELEASE)).load("@raftkv/protocol")) as Protocol;
+    skipFor(this, whyNoReleasedBuild(LAST_RELEASE));
+    const build = await releasedBuild(LAST_RELEASE);
+    released = { ...(await build.load("@raftkv/protocol")), ...(await build.load("@raftkv/protocol/peer")) };
   });
 
   /** Compares only after all frames are written, so that a frame which a later one overwrites fails too (J). */

@@ -11,21 +11,20 @@ import { ENDINGS, SCRIPTS } from "./jobs/scripts.js";
 import type { Ending, Script } from "./jobs/scripts.js";
 import { Trial } from "./jobs/trial.js";
 import type { Outcome, Place } from "./jobs/trial.js";
-import { RELEASES } from "./releases.js";
+import { LAST_RELEASE } from "./releases.js";
 
-const RELEASE = RELEASES[12];
 const SCRIPTS_AT_ONCE = 4;
 const TOOLS = "script -qec 'timeout 30 setsid flock /dev/null true' /dev/null";
 
 const works = (line: string): boolean =>
   spawnSync("sh", ["-c", line], { stdio: "ignore", timeout: PATIENCE_MS }).status === 0;
 
-describe(`a script runs under this build as under ${RELEASE.version}, and its daemons as alone (C24)`, function () {
+describe(`a script runs under this build as under ${LAST_RELEASE.version}, and its daemons as alone (C24)`, function () {
   let place: Place;
   let released: Build;
   before(async function () {
-    skipFor(this, whyNoReleasedBuild(RELEASE) ?? (works(TOOLS) ? null : "util-linux is needed"));
-    released = await releasedBuild(RELEASE);
+    skipFor(this, whyNoReleasedBuild(LAST_RELEASE) ?? (works(TOOLS) ? null : "util-linux is needed"));
+    released = await releasedBuild(LAST_RELEASE);
     const nodes = await startCluster({ nodes: 1 });
     place = { client: await nodes.connect(), dir: nodes.dir, endpoint: nodes.endpoint("n1") };
     await place.client.put("shop/POOL", "20");

@@ -7,9 +7,8 @@ import { expect } from "chai";
 import { TODAY } from "./build.js";
 import type { Build } from "./build.js";
 import { releasedBuild, whyNoReleasedBuild } from "./from-history.js";
-import { RELEASES } from "./releases.js";
+import { LAST_RELEASE } from "./releases.js";
 
-const RELEASE = RELEASES[12];
 const HOLDERS = [1, 2, 3, 5, 12, Infinity, Infinity];
 
 interface Step {
@@ -38,11 +37,11 @@ async function contenderOf(build: Build, client: Client) {
 }
 
 describe(`a turn in a lock's line (seed ${seed()})`, () => {
-  it(`makes the same requests as in ${RELEASE.version}, with mixed holders (C32)`, async function () {
-    skipFor(this, whyNoReleasedBuild(RELEASE));
+  it(`makes the same requests as in ${LAST_RELEASE.version}, with mixed holders (C32)`, async function () {
+    skipFor(this, whyNoReleasedBuild(LAST_RELEASE));
     const client = await (await startCluster({ nodes: 1 })).connect();
     const builds = [
-      await contenderOf(await releasedBuild(RELEASE), client),
+      await contenderOf(await releasedBuild(LAST_RELEASE), client),
       await contenderOf(TODAY, client),
     ];
     const random = new Random(seed());

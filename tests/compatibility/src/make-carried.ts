@@ -1,5 +1,6 @@
 // This program regenerates the files in `carried/` from a release. README.md says when to run it.
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { temporaryDirectory } from "@raftkv/kit";
 import { releasedBuild, whyNoReleasedBuild } from "./from-history.js";
 import { RELEASES, carried } from "./releases.js";
@@ -8,18 +9,16 @@ import { runTool } from "./run-tool.js";
 import { ARCHIVE } from "./stored/carried.js";
 import { REPLAY_ARCHIVE, writeReplay } from "./stored/replay.js";
 import { writeStored } from "./stored/write.js";
-import { PARTS, recordedFacts } from "./surface/parts.js";
+import { Facts } from "./surface/facts.js";
+import { PARTS, RECORDED_SURFACE } from "./surface/parts.js";
 
 async function makeSurface(release: Release): Promise<void> {
   const build = await releasedBuild(release);
-  const earlier = RELEASES.slice(
-    0,
-    RELEASES.findIndex((one) => one === release),
-  );
   for (const { file, read } of PARTS) {
-    const added = (await read(build)).missingIn(recordedFacts(earlier, file)).map((line) => `${line}\n`);
-    writeFileSync(carried(release, file), added.sort().join(""));
-    console.log(`${carried(release, file)}: ${added.length} lines`);
+    const lines = (await read(build)).missingIn(new Facts()).map((line) => `${line}\n`);
+    const path = join(RECORDED_SURFACE, file);
+    writeFileSync(path, lines.sort().join(""));
+    console.log(`${path}: ${lines.length} lines`);
   }
 }
 

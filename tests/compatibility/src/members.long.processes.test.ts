@@ -6,7 +6,7 @@ import { expect } from "chai";
 import { TODAY } from "./build.js";
 import type { Build } from "./build.js";
 import { releasedBuild, whyNoReleasedBuild } from "./from-history.js";
-import { RELEASES } from "./releases.js";
+import { LAST_RELEASE } from "./releases.js";
 
 const SETTINGS = { auto: true, replaceAfterMs: 500 };
 
@@ -77,32 +77,31 @@ async function startMixed(released: Build) {
   };
 }
 
-for (const release of RELEASES.filter(({ version }) => ["0.10.0", "0.13.0"].includes(version)))
-  describe(`a cluster that mixes ${release.version} with today's build (R41)`, () => {
-    let released: Build;
+describe(`a cluster that mixes ${LAST_RELEASE.version} with today's build (R41)`, () => {
+  let released: Build;
 
-    before(async function () {
-      skipFor(this, whyNoReleasedBuild(release));
-      released = await releasedBuild(release);
-    });
-
-    for (const [whose, leader] of [
-      ["a released", "n1"],
-      ["today's", "n2"],
-    ] as const)
-      it(`moves a member of each build, and replaces it by the other build, under ${whose} leader`, async () => {
-        const cluster = await startMixed(released);
-        for (const [build, other] of [
-          [released, TODAY],
-          [TODAY, released],
-        ] as const) {
-          await cluster.lead(leader);
-          await cluster.move("n3", build);
-          await cluster.lead(leader);
-          await cluster.replace("n3", other);
-        }
-        await cluster.lead(leader);
-        await cluster.move(leader, TODAY);
-        await cluster.expectKept();
-      });
+  before(async function () {
+    skipFor(this, whyNoReleasedBuild(LAST_RELEASE));
+    released = await releasedBuild(LAST_RELEASE);
   });
+
+  for (const [whose, leader] of [
+    ["a released", "n1"],
+    ["today's", "n2"],
+  ] as const)
+    it(`moves a member of each build, and replaces it by the other build, under ${whose} leader`, async () => {
+      const cluster = await startMixed(released);
+      for (const [build, other] of [
+        [released, TODAY],
+        [TODAY, released],
+      ] as const) {
+        await cluster.lead(leader);
+        await cluster.move("n3", build);
+        await cluster.lead(leader);
+        await cluster.replace("n3", other);
+      }
+      await cluster.lead(leader);
+      await cluster.move(leader, TODAY);
+      await cluster.expectKept();
+    });
+});

@@ -9,7 +9,7 @@ import { freePorts } from "@raftkv/node";
 import { expect } from "chai";
 import { TODAY } from "./build.js";
 import { releasedBuild, whyNoReleasedBuild } from "./from-history.js";
-import { RELEASES } from "./releases.js";
+import { LAST_RELEASE } from "./releases.js";
 
 const FOUNDERS = ["n1", "n2", "n3"];
 
@@ -202,9 +202,8 @@ describe("the commands that a recovery prints (R37, R38, R40)", () => {
   });
 
   it("bring back members that still run the last release", async function () {
-    const release = RELEASES.at(-1) ?? RELEASES[0];
-    skipFor(this, whyNoReleasedBuild(release));
-    const { executable } = await releasedBuild(release);
+    skipFor(this, whyNoReleasedBuild(LAST_RELEASE));
+    const { executable } = await releasedBuild(LAST_RELEASE);
     const all = await machines({ older: { n1: executable, n3: executable } });
     await recoverAndRejoin(all);
   });

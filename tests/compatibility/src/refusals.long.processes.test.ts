@@ -1,8 +1,16 @@
-// Clients before 0.6.0 and members before 0.10.0 are refused, with a message that says what to do.
-import { readFileSync } from "node:fs";
+// A program that is too old to work with this build is refused, with a message that says what to do.
+import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@raftkv/client";
-import { PATIENCE_MS, PATIENTLY, closeWithTest, failure, skipFor, until } from "@raftkv/kit";
+import {
+  PATIENCE_MS,
+  PATIENTLY,
+  closeWithTest,
+  failure,
+  skipFor,
+  temporaryDirectory,
+  until,
+} from "@raftkv/kit";
 import { planCluster, startCluster } from "@raftkv/kit/cluster";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { expect } from "chai";
@@ -76,3 +84,41 @@ for (const release of [RELEASES[0], RELEASES[8]])
       expect(await nodes.status("n3")).to.include({ leader: null });
     });
   });
+
+describe(`a node of ${RELEASES[10].version}`, () => {
+  it("is refused by today's health, which says to upgrade it (C30)", async function () {
+    const { executable } = await buildOf(this, RELEASES[10]);
+    const cluster = await startCluster({ processes: true, nodes: 1, builds: { n1: executable } });
+    const { stderr } = await TODAY.command(["health", "--endpoints", cluster.endpoint("n1"), PATIENTLY]);
+    expect(stderr).to.include("stop all nodes and upgrade them").and.include("(UNSUPPORTED_VERSION)");
+  });
+});
+
+describe(`a node of ${RELEASES[11].version}`, () => {
+  it("refuses a restored directory until its revision has jumped (B9)", async function () {
+    const released = await buildOf(this, RELEASES[11]);
+    const file = join(temporaryDirectory(), "one.snap");
+    const cluster = await startCluster({ processes: true, nodes: 1 });
+    await TODAY.command(["snapshot", "save", file, "--endpoints", cluster.endpoint("n1")]);
+    const { revision } = await (await cluster.connect()).put("missed", "by the snapshot");
+    await cluster.kill("n1");
+    rmSync(cluster.dataDir("n1"), { recursive: true });
+
+    const node = ["--name", "n1", "--data-dir", cluster.dataDir("n1")];
+    const members = `n1=${cluster.peerEndpoint("n1")}`;
+    await TODAY.command(["snapshot", "restore", file, ...node, "--initial-cluster", members]);
+    const addresses = [
+      "--listen-client",
+      cluster.endpoint("n1"),
+      "--listen-peer",
+      cluster.peerEndpoint("n1"),
+    ];
+    const check = () => released.command(["node", "start", ...node, ...addresses, "--check"]);
+    expect((await check()).stderr).to.contain("has format 2");
+
+    await cluster.launch("n1");
+    expect((await (await cluster.connect()).put("next", "value")).revision).to.be.above(revision);
+    await cluster.kill("n1");
+    expect(await check()).to.include({ exitCode: 0 });
+  });
+});

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { ROOT } from "./build.js";
 
-/** A released version. Programs written for it and data stored by it must work with every later build. */
+/** A released version. The data that it has stored must open in every later build. */
 export interface Release {
   readonly version: string;
   readonly commit: string;
@@ -105,6 +105,9 @@ export const RELEASES = [
     hasOrderedQueues: true,
   },
 ] as const satisfies readonly Release[];
+
+/** Programs written for this release must work with this build, and its clusters must upgrade node by node. */
+export const LAST_RELEASE: Release = RELEASES.at(-1) ?? RELEASES[0];
 
 /** Returns the path of a release's fixture file. The files stay in `carried/`, because the build copies no data files. */
 export function carried({ version }: Release, file: string): string {

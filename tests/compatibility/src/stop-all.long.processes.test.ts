@@ -1,25 +1,23 @@
-// Every release can be upgraded by stopping all nodes, and starting them with this build. From releases before 0.10.0
-// that is the only way, because their members are refused.
+// Every release can be upgraded by stopping all nodes, and starting them with this build.
 import { existsSync, readFileSync, readdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Client } from "@raftkv/client";
 import { LOG_FORMAT } from "@raftkv/fsm";
-import { PATIENCE_MS, closeWithTest, codeOf, skipFor, skipWithout, until } from "@raftkv/kit";
+import { PATIENCE_MS, closeWithTest, codeOf, skipFor, until } from "@raftkv/kit";
 import { planCluster } from "@raftkv/kit/cluster";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { TODAY } from "./build.js";
 import { releasedBuild, whyNoReleasedBuild } from "./from-history.js";
-import { RELEASES } from "./releases.js";
+import { LAST_RELEASE, RELEASES } from "./releases.js";
 import type { Release } from "./releases.js";
-import { runTool } from "./run-tool.js";
 import { readContents } from "./stored/contents.js";
 import type { Contents } from "./stored/contents.js";
 import { expectJobsGoOn, writeJobs } from "./stored/jobs.js";
 import { writeRound } from "./stored/write.js";
 
 const ROUNDS = 4;
-const [RELEASE_9, RELEASE_12] = [RELEASES[8], RELEASES[11]];
+const RELEASE_9 = RELEASES[8];
 
 /** Starts three nodes of a release, and writes with its own client. Returns all that the release then shows. */
 async function startFilled(context: Mocha.Context, release: Release) {
@@ -83,10 +81,10 @@ for (const release of RELEASES)
     });
   });
 
-describe(`a cluster of ${RELEASE_12.version} whose dead member has kept an older log format in force`, function () {
+describe(`a cluster of ${LAST_RELEASE.version} whose dead member has kept an older log format in force`, function () {
   it("is upgraded node by node, and switches once that member is removed (F10)", async function () {
     const { contents, nodes } = await startFilled(this, RELEASES[4]);
-    const { executable } = await releasedBuild(RELEASE_12);
+    const { executable } = await releasedBuild(LAST_RELEASE);
     await stopAll(nodes);
     for (const name of ["n1", "n2"]) nodes.spawn(name, executable);
     const client = await nodes.connect();
@@ -131,17 +129,4 @@ describe(`a copy of files that ${RELEASE_9.version} has left unverified (S22)`, 
       await expectAllData(nodes, await nodes.connect(), contents);
       expect(hasSaid("n2", "has stopped serving")).to.equal(isDamaged);
     });
-});
-
-describe("a snapshot that etcdctl saves (S17)", function () {
-  it("has no stamps, so even a release before 0.4.0 reads it", async function () {
-    skipWithout(this, "etcdctl");
-    const { nodes, released } = await startFilled(this, RELEASES[2]);
-    await stopAll(nodes);
-    await nodes.start();
-    await (await nodes.connect()).put("stamped", "");
-    const file = join(nodes.dir, "etcd.snap");
-    await runTool("etcdctl", ["--endpoints", nodes.endpoint("n2"), "snapshot", "save", file], nodes.dir);
-    expect(await released.command(["snapshot", "inspect", file])).to.include({ exitCode: 0 });
-  });
 });

@@ -1,11 +1,12 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { expect } from "chai";
 import { TODAY } from "./build.js";
-import { RELEASES } from "./releases.js";
 import { Facts } from "./surface/facts.js";
 import { REMOVED } from "./surface/removed.js";
-import { PARTS, recordedFacts } from "./surface/parts.js";
+import { PARTS, RECORDED_SURFACE } from "./surface/parts.js";
 
-describe("today's build still has what a program written against a release uses", function () {
+describe("today's build still has what a program written against the last release uses", function () {
   // The command runs in this process, so any warnings meant for its user arrive here.
   const warnings: string[] = [];
   const note = ({ code, message }: Error & { code?: string }): void => {
@@ -19,14 +20,11 @@ describe("today's build still has what a program written against a release uses"
 
   for (const { what, file, read } of PARTS)
     it(what, async () => {
-      expect(recordedFacts(RELEASES, file).size, `facts in ${file}`).to.be.greaterThan(100);
+      const recorded = Facts.parse(readFileSync(join(RECORDED_SURFACE, file), "utf8"));
+      expect(recorded.size, `facts in ${file}`).to.be.greaterThan(100);
       const today = await read(TODAY);
       for (const [subject = "", words = ""] of REMOVED[file] ?? []) today.add(subject, words.split(" "));
-      const missing = RELEASES.flatMap((release) =>
-        recordedFacts([release], file)
-          .missingIn(today)
-          .map((line) => `${line} (added in ${release.version})`),
-      );
+      const missing = recorded.missingIn(today);
       expect(missing, `gone:\n${missing.join("\n")}\n`).to.have.length(0);
     });
 });

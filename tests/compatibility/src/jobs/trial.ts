@@ -87,8 +87,6 @@ export class Trial {
     writeFileSync(this.#path("command.sh"), `exec ${wrappers.join(" ")} sh job.sh`);
     const env = {
       ...process.env,
-      // With more arenas, glibc opens a file on another thread, of which 0.12.0 can crash as it lists its descriptors.
-      MALLOC_ARENA_MAX: "1",
       NODE_EXTRA_CA_CERTS: "",
       RAFTKV_ENDPOINTS: endpoint,
       SHELL: "/bin/sh",

@@ -152,10 +152,7 @@ export function jobs(client: Client, producer: string): Workload {
   };
 }
 
-/**
- * Each step adds a user and logs in. It also logs in as an early user, whom another build may have stored (A5).
- * @param mayStayOut is true for clients before 0.4.0, whose `whoami` returns null if the login has met an election.
- */
+/** Each step adds a user and logs in. It also logs in as an early user, whom another build may have stored (A5). */
 export function logins(root: Client, prefix: string, connect: (login: object) => Promise<Client>): Workload {
   const whoami = async (at: number): Promise<string | null> => {
     const client = await connect({ user: `${prefix}${at}`, password: `password ${at}` });

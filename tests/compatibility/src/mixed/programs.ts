@@ -71,8 +71,6 @@ async function useLeases(client: Client): Promise<void> {
   await election.campaign("me", { timeoutMs: PATIENCE_MS });
   expect((await election.leader())?.text()).to.equal("me");
   await election.resign();
-  // Only a client since 0.6.0 has registrations, but they need nothing new from a node.
-  if (!("register" in client)) return;
   const registration = await client.register("instance", "address", { ttlSeconds: 600 });
   await registration.update("moved");
   expect((await client.get("instance"))?.text()).to.equal("moved");

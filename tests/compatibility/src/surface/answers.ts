@@ -6,6 +6,7 @@ import type { Build } from "../build.js";
 import { runTool } from "../run-tool.js";
 import { Facts, fieldsOf } from "./facts.js";
 
+/** "YQ==" is the key `a`. */
 const ROUTES = [
   "GET /health",
   "HEAD /health",
@@ -20,6 +21,27 @@ const ROUTES = [
   "GET /v1/snapshot?consistency=serializable",
   "POST /v1/admin/checkpoint",
   "GET /v1/admin/checkpoint",
+  "GET /version",
+  "GET /livez",
+  "GET /readyz",
+  'POST /v3/kv/put {"key":"YQ==","value":"YQ==","prev_kv":true}',
+  'POST /v3/kv/range {"key":"YQ=="}',
+  'POST /v3/kv/range {"key":"YQ==","revision":1000}',
+  'POST /v3/kv/txn {"success":[{"request_delete_range":{"key":"YQ=="}}]}',
+  'POST /v3/lease/grant {"ID":7,"TTL":600}',
+  'POST /v3/lease/timetolive {"ID":7}',
+  'POST /v3/lease/revoke {"ID":7}',
+  "POST /v3/cluster/member/list {}",
+  "POST /v3/maintenance/status {}",
+  "POST /v3/auth/status {}",
+  "PUT /kv/plain?ttl=1h 1",
+  "GET /kv/plain",
+  "HEAD /kv/plain",
+  "GET /kv/pl?prefix&limit=1",
+  "GET /kv/plain?unknown",
+  "POST /kv/plain",
+  "DELETE /kv/plain",
+  "DELETE /kv/missing",
 ];
 
 /** The commands run in this order, each with `--json`. LEASE and FILE are placeholders. */
@@ -53,9 +75,6 @@ const COMMANDS = [
   "kv get a --revision 2",
   "snapshot save FILE",
   "snapshot inspect FILE",
-];
-/** The commands that exist only in releases with streams and users. */
-const LATER_COMMANDS = [
   "kv put brief 1 --ttl 1h",
   "kv incr n 2",
   "stream create s --keep-records 100",
@@ -82,9 +101,6 @@ const LATER_COMMANDS = [
   "user delete ann",
   "auth status",
   "auth enable",
-];
-/** The commands that exist since 0.4.0. */
-const PAST_COMMANDS = [
   "kv put past 1",
   "kv del past",
   "kv history past",
@@ -92,34 +108,8 @@ const PAST_COMMANDS = [
   "kv usage",
   "admin history",
   "queue list",
-];
-/** The commands and routes that exist since 0.5.0. */
-const REVERT_COMMANDS = ["kv history past --all", "kv revert past --from-revision 4 --dry-run"];
-const KEY_ROUTES = [
-  "PUT /kv/plain?ttl=1h 1",
-  "GET /kv/plain",
-  "HEAD /kv/plain",
-  "GET /kv/pl?prefix&limit=1",
-  "GET /kv/plain?unknown",
-  "POST /kv/plain",
-  "DELETE /kv/plain",
-  "DELETE /kv/missing",
-];
-/** "YQ==" is the key `a`. */
-const LATER_ROUTES = [
-  "GET /version",
-  "GET /livez",
-  "GET /readyz",
-  'POST /v3/kv/put {"key":"YQ==","value":"YQ==","prev_kv":true}',
-  'POST /v3/kv/range {"key":"YQ=="}',
-  'POST /v3/kv/range {"key":"YQ==","revision":1000}',
-  'POST /v3/kv/txn {"success":[{"request_delete_range":{"key":"YQ=="}}]}',
-  'POST /v3/lease/grant {"ID":7,"TTL":600}',
-  'POST /v3/lease/timetolive {"ID":7}',
-  'POST /v3/lease/revoke {"ID":7}',
-  "POST /v3/cluster/member/list {}",
-  "POST /v3/maintenance/status {}",
-  "POST /v3/auth/status {}",
+  "kv history past --all",
+  "kv revert past --from-revision 4 --dry-run",
 ];
 const TRANSACTION = 'version("a") = "0"\n\nput a 3\n\nget a\nput b 1\ndel c\n';
 
@@ -129,17 +119,9 @@ export async function answerFacts(build: Build): Promise<Facts> {
   const node = await build.startNode();
   const folder = mkdtempSync(join(tmpdir(), "raftkv-answers-"));
   try {
-    const commands = build.hasStreams ? [...COMMANDS, ...LATER_COMMANDS] : [...COMMANDS];
-    const routes = build.hasStreams ? [...ROUTES, ...LATER_ROUTES] : [...ROUTES];
-    const calls = (await build.load("@raftkv/client")).Client.prototype;
-    if ("history" in calls) commands.push(...PAST_COMMANDS);
-    if ("revert" in calls) {
-      commands.push(...REVERT_COMMANDS);
-      routes.push(...KEY_ROUTES);
-    }
-    await askCommands(facts, build, { commands, endpoint: node.endpoint, file: join(folder, "saved.snap") });
+    await askCommands(facts, build, { endpoint: node.endpoint, file: join(folder, "saved.snap") });
     await askVariables(facts, build, { endpoint: node.endpoint, folder });
-    for (const route of routes) await askRoute(facts, node.endpoint, route);
+    for (const route of ROUTES) await askRoute(facts, node.endpoint, route);
     return facts;
   } finally {
     await node.close();
@@ -150,14 +132,10 @@ export async function answerFacts(build: Build): Promise<Facts> {
 async function askCommands(
   facts: Facts,
   build: Build,
-  {
-    commands,
-    endpoint,
-    file,
-  }: { readonly commands: readonly string[]; readonly endpoint: string; readonly file: string },
+  { endpoint, file }: { readonly endpoint: string; readonly file: string },
 ): Promise<void> {
   const values: Record<string, string> = { FILE: file };
-  for (const command of commands) {
+  for (const command of COMMANDS) {
     const args = command.split(" ").map((word) => values[word] ?? word);
     if (command !== "snapshot inspect FILE") args.push("--timeout", `${PATIENCE_MS}ms`);
     const { exitCode, stdout, stderr } = await build.command([...args, "--json"], {
