@@ -21,12 +21,6 @@ const FIRST_RUN_MS = 15_000;
  */
 const LOOP = `while [ -e "$1" ]; do echo; /bin/sh -c "$0" >&2; echo $?; sleep 0.1; done </dev/null`;
 
-interface LoadRun {
-  readonly beganMs: number;
-  /** It is null until the run has ended. */
-  code: string | null;
-}
-
 export class Callers {
   /** The last lines that the load has printed, and those of the latest check. */
   readonly output: Record<"load" | "check", string[]> = { load: [], check: [] };
@@ -35,12 +29,16 @@ export class Callers {
   /** The running shells, each with the promise of its exit code. */
   readonly #running = new Map<Child, Promise<number>>();
   #load: Child | null = null;
-  /** The runs of the load, without those before the latest `awaitLoad` that had ended by then. */
-  #runs: LoadRun[] = [];
-  /** Whether a run has succeeded within the limit. One that does not end has then hung, and is not endless. */
-  #endsInTime = false;
-  /** Whether the first fault came before any run had ended. */
-  #isSlow = false;
+  /** When the load's current run began, or Infinity between two runs. */
+  #runBeganMs = Infinity;
+  /** When the latest run that succeeded began. */
+  #successBeganMs = -Infinity;
+  /** How the load has failed since the latest wait for it began. */
+  #failure = "hung";
+  /** A run that lasts longer is endless. Once one has succeeded within the limit, none is: it has hung. */
+  #endlessMs = CHECK_LIMIT_MS;
+  /** How long to wait for a success. */
+  #limitMs = CHECK_LIMIT_MS;
 
   constructor(context: Context, directory: string) {
     this.#context = context;
@@ -54,37 +52,49 @@ export class Callers {
   startLoad(command: string): void {
     const path = join(this.#directory, "load.on");
     writeFileSync(path, "");
-    this.#load = this.#start([LOOP, command, path], this.output.load, (line) => this.#noteRun(line));
+    this.#load = this.#start([LOOP, command, path], this.output.load, (line) =>
+      line === "" ? this.#runBegan() : this.#runEnded(line),
+    );
   }
 
-  #noteRun(line: string): void {
-    const run = this.#runs.at(-1);
-    if (line === "" || run === undefined)
-      return void this.#runs.push({ beganMs: performance.now(), code: null });
-    run.code = line;
-    this.#endsInTime ||= line === "0" && performance.now() - run.beganMs < CHECK_LIMIT_MS;
+  #runBegan(): void {
+    this.#runBeganMs = performance.now();
+  }
+
+  #runEnded(code: string): void {
+    if (code === "0") {
+      this.#successBeganMs = this.#runBeganMs;
+      if (performance.now() - this.#runBeganMs < CHECK_LIMIT_MS) this.#endlessMs = Infinity;
+    } else this.#failure = `last exited with ${code}`;
+    this.#runBeganMs = Infinity;
+  }
+
+  /** Like `awaitLoad`, before the first fault. A load that is too slow for it gets two minutes from then on. */
+  async awaitFirstLoad(over: AbortSignal): Promise<string | null> {
+    const sinceMs = performance.now();
+    const failure = await this.awaitLoad(over, FIRST_RUN_MS);
+    // Such a load must first finish the run that a fault has met.
+    this.#limitMs = this.#successBeganMs >= sinceMs ? CHECK_LIMIT_MS : 2 * CHECK_LIMIT_MS;
+    return failure;
   }
 
   /**
-   * Waits until a run of the load that begins from now on has succeeded, the load proves endless, or `over` fires, and
-   * then returns null. After a minute it returns how the load has failed. A slow load gets two, to finish its run first.
+   * Waits until a run of the load that begins from now on has succeeded, one has lasted `endlessMs`, or `over` fires,
+   * and then returns null. After a minute it stops the load, and returns how that has failed.
    */
-  async awaitLoad(isFirst: boolean, over: AbortSignal): Promise<string | null> {
+  async awaitLoad(over: AbortSignal, endlessMs = this.#endlessMs): Promise<string | null> {
     const load = this.#load;
     if (load === null) return null;
     const sinceMs = performance.now();
-    const runs = (this.#runs = this.#runs.slice(-1).filter(({ code }) => code === null));
-    const hasPassed = (): boolean => runs.some(({ beganMs, code }) => beganMs >= sinceMs && code === "0");
-    const endlessMs = isFirst ? FIRST_RUN_MS : this.#endsInTime ? Infinity : CHECK_LIMIT_MS;
+    this.#failure = "hung";
     const isEndless = (): boolean =>
-      this.#running.has(load) && performance.now() - (runs.at(-1)?.beganMs ?? NaN) > endlessMs;
-    const limitMs = this.#isSlow ? 2 * CHECK_LIMIT_MS : CHECK_LIMIT_MS;
-    const works = await waitUntil(() => hasPassed() || isEndless() || over.aborted, { limitMs });
-    if (isFirst) this.#isSlow = !hasPassed();
-    if (works) return null;
-    const failed = runs.findLast(({ code }) => code !== null && code !== "0");
+      this.#running.has(load) && performance.now() - this.#runBeganMs > endlessMs;
+    const isOver = (): boolean => this.#successBeganMs >= sinceMs || isEndless() || over.aborted;
+    if (await waitUntil(isOver, { limitMs: this.#limitMs })) return null;
+    // Stopping the load ends its run, which must not count as the failure.
+    const failure = this.#failure;
     await this.stopLoad();
-    return failed === undefined ? "hung" : `last exited with ${failed.code}`;
+    return failure;
   }
 
   async stopLoad(): Promise<void> {

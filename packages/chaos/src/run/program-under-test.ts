@@ -87,7 +87,9 @@ export class ProgramUnderTest {
     }
     try {
       const when = isFirst ? " before the first fault" : "";
-      const loadFailure = await this.callers.awaitLoad(isFirst, faultsOver);
+      const loadFailure = await (isFirst
+        ? this.callers.awaitFirstLoad(faultsOver)
+        : this.callers.awaitLoad(faultsOver));
       if (loadFailure !== null) {
         const reason = `the load did not succeed for ${CHECK_LIMIT_MS / 1_000} s${when}, and ${loadFailure}`;
         this.#show(["the load printed:", ...this.callers.output.load]);
