@@ -1,6 +1,5 @@
-// Does the work of each `raftkv setup` command, and works out the commands that the user runs next. They depend on
-// where a member runs: on this machine straight from its folder, on another machine, in a Kubernetes pod
-// (`kubernetesNamespace` is then not null), or embedded in a program.
+// Does the work of each `raftkv setup` command, and works out the commands that the user runs next. Those depend on the
+// `Deployment`: the members run from their folders on machines, in Kubernetes pods, or embedded in a program.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { shellWord } from "@raftkv/node/visible-text";
@@ -43,9 +42,63 @@ export interface Outcome {
   readonly notes?: readonly string[];
 }
 
+/** A way to run members. */
+interface Deployment {
+  /** Whether a node reads the files that `setup` has written, at a place that `setup` knows. */
+  readonly usesFolder: boolean;
+  /** Returns how to start a new cluster. */
+  start(request: SetupRequest, members: readonly Machine[]): { next: string[]; notes: string[] };
+  /** Returns the command that brings a member its new or renewed files. */
+  install(request: SetupRequest, machine: Machine): string;
+}
+
+const ON_MACHINES: Deployment = {
+  usesFolder: true,
+  start: (request, members) => ({
+    next: [
+      ...members.map((member) => startCommand(request, member)),
+      ...(request.hasEndpointsVariable ? ["unset RAFTKV_ENDPOINTS"] : []),
+      `export RAFTKV_CLIENT_DIR=${shellWord(join(request.directory, "clients", "root"))}`,
+    ],
+    notes: backupNotes(request),
+  }),
+  install: startCommand,
+};
+
+const IN_PODS: Deployment = {
+  usesFolder: false,
+  start: (request, members) => ({ next: podCommands(request, members), notes: backupNotes(request) }),
+  install: ({ shown }) => kubernetesRenewal(shown),
+};
+
+const IN_A_PROGRAM: Deployment = {
+  usesFolder: false,
+  start: (request, members) => ({
+    next: members.filter(isRemote).map((member) => copyCommand(request, member)),
+    notes: ["pass each node's ca.pem, cert.pem and key.pem to embedNode as `tls`"],
+  }),
+  // The program may run in pods, which have their certificate in a secret.
+  install: (request, machine) =>
+    isPods(machine) ? kubernetesRenewal(request.shown) : copyCommand(request, machine),
+};
+
+/** Machines may be listed beside pods, so one member's deployment can differ from its cluster's. */
+function deploymentOf({ isEmbedded }: SetupRequest, members: readonly Machine[]): Deployment {
+  if (isEmbedded) return IN_A_PROGRAM;
+  return members.some(isPods) ? IN_PODS : ON_MACHINES;
+}
+
+const isPods = (machine: Machine): boolean => kubernetesNamespace([machine]) !== null;
+/** A node on this machine reads its files from the setup directory, so it needs no copy. */
+const isRemote = (machine: Machine): boolean => !isLocal(machine);
+
+function installCommands(request: SetupRequest, members: readonly Machine[]): string[] {
+  return members.map((member) => deploymentOf(request, [member]).install(request, member));
+}
+
 function startCommand({ raftkv, restore, shown }: SetupRequest, machine: Machine): string {
   const file = (name: string): string => shellWord(join(shown, "nodes", machine.name, name));
-  if (!isLocal(machine))
+  if (isRemote(machine))
     return `${file(INSTALLER)} ${restore === null ? "" : `--restore ${restore} `}root@${machine.host}`;
   const start = `${raftkv} node start --config ${file(SETTINGS_FILE)} &`;
   return restore === null
@@ -77,31 +130,11 @@ function copyCommand({ shown }: SetupRequest, { host, name }: Machine): string {
   return `scp ${shellWord(join(shown, "nodes", name))}/{ca,cert,key}.pem ${shellWord(target)}`;
 }
 
-function deployCommand(request: SetupRequest, machine: Machine): string {
-  if (kubernetesNamespace([machine]) !== null) return kubernetesRenewal(request.shown);
-  return request.isEmbedded ? copyCommand(request, machine) : startCommand(request, machine);
-}
-
-function firstSteps(request: SetupRequest, members: readonly Machine[]): string[] {
-  if (request.isEmbedded)
-    return members.filter((member) => !isLocal(member)).map((member) => copyCommand(request, member));
-  const namespace = kubernetesNamespace(members);
-  if (namespace !== null) return firstStepsInKubernetes(request, members, namespace);
-  return [
-    ...members.map((member) => startCommand(request, member)),
-    ...(request.hasEndpointsVariable ? ["unset RAFTKV_ENDPOINTS"] : []),
-    `export RAFTKV_CLIENT_DIR=${shellWord(join(request.directory, "clients", "root"))}`,
-  ];
-}
-
-function firstStepsInKubernetes(
-  request: SetupRequest,
-  members: readonly Machine[],
-  namespace: string,
-): string[] {
+/** Installs the manifests, and starts the members that are listed beside the pods. */
+function podCommands(request: SetupRequest, members: readonly Machine[]): string[] {
   const { backupTo, restore, shown } = request;
-  const outsideKubernetes = members.filter((member) => kubernetesNamespace([member]) === null);
-  const starts = outsideKubernetes.map((machine) => startCommand(request, machine));
+  const namespace = kubernetesNamespace(members) as string;
+  const starts = members.filter((member) => !isPods(member)).map((machine) => startCommand(request, machine));
   // The manifests need a backup's location, and restore only from that one.
   const canUseManifests = backupTo !== null && (restore === null || restore === shellWord(backupTo));
   if (!canUseManifests) return starts;
@@ -110,14 +143,10 @@ function firstStepsInKubernetes(
   return [...kubernetesInstall(shown, namespace, backupTo), ...wait, ...starts];
 }
 
-/** Pods and embedded nodes do not read the settings in their folders. */
-function prioritized(
-  { isEmbedded, priorities }: SetupRequest,
-  machines: readonly Machine[],
-): readonly Machine[] {
-  const members = withPriorities(machines, priorities);
+function prioritized(request: SetupRequest, machines: readonly Machine[]): readonly Machine[] {
+  const members = withPriorities(machines, request.priorities);
   const unread = members.find(
-    (one) => one.leaderPriority !== undefined && (isEmbedded || kubernetesNamespace([one]) !== null),
+    (one) => one.leaderPriority !== undefined && !deploymentOf(request, [one]).usesFolder,
   );
   if (unread === undefined) return members;
   throw usageError(
@@ -127,7 +156,7 @@ function prioritized(
 
 export async function setUpCluster(request: SetupRequest): Promise<Outcome> {
   const members = prioritized(request, parseMachines(request.text));
-  const next = firstSteps(request, members);
+  const { next, notes } = deploymentOf(request, members).start(request, members);
   const issued = await createSetup(
     request,
     members,
@@ -135,11 +164,8 @@ export async function setUpCluster(request: SetupRequest): Promise<Outcome> {
     request.backupTo === null ? null : newBackup(request.backupTo, request.keyFile),
   );
   if (request.isEmbedded) writeFileSync(join(request.directory, EMBEDDED), "");
-  const notes = request.isEmbedded
-    ? ["pass each node's ca.pem, cert.pem and key.pem to embedNode as `tls`"]
-    : backupNotes(request);
   if (
-    kubernetesNamespace(members) !== null &&
+    members.some(isPods) &&
     (next.length === 0 || request.extraHosts.length === 0 || request.restore !== null)
   )
     notes.push(
@@ -158,16 +184,16 @@ export async function setUpBackup(request: SetupRequest): Promise<Outcome> {
     throw usageError("these nodes are embedded: give embedNode the settings backupTo and backupKeyFile");
   const members = await readMembers(request.directory);
   setBackup(request.directory, members, request.backupTo, request.keyFile);
-  if (kubernetesNamespace(members) !== null) {
-    const notes = [
-      ...backupNotes(request),
-      "running nodes need a restart, and running pods the steps of docs/reference/upgrading.md",
-    ];
-    return { issued: [], members, next: firstSteps(request, members), notes };
-  }
-  const next = members.filter((member) => !isLocal(member)).map((member) => startCommand(request, member));
-  const notes = [...backupNotes(request), "nodes that are running need a restart afterwards, one at a time"];
-  return { issued: [], members, next, notes };
+  const [next, restart] = members.some(isPods)
+    ? [
+        podCommands(request, members),
+        "running nodes need a restart, and running pods the steps of docs/reference/upgrading.md",
+      ]
+    : [
+        installCommands(request, members.filter(isRemote)),
+        "nodes that are running need a restart afterwards, one at a time",
+      ];
+  return { issued: [], members, next, notes: [...backupNotes(request), restart] };
 }
 
 export async function setUpMember(request: SetupRequest): Promise<Outcome> {
@@ -181,7 +207,7 @@ export async function setUpMember(request: SetupRequest): Promise<Outcome> {
   const peer = shellWord(addressOf(host, peerPort));
   const add = `${request.raftkv} member add ${name} --peer ${peer}${witness ? " --witness" : ""}`;
   const issued = await addMember(request, others, machine, request.extraHosts);
-  return { issued: [issued], members, next: [add, deployCommand(request, machine)] };
+  return { issued: [issued], members, next: [add, ...installCommands(request, members)] };
 }
 
 export async function setUpClient(request: SetupRequest): Promise<Outcome> {
@@ -196,9 +222,8 @@ export async function renewCertificates(request: SetupRequest): Promise<Outcome>
   const issued = await renew(request, wordsOf(request.text), request.isNewCa, runningNames);
   const isRenewed = (member: Machine): boolean =>
     issued.some(({ kind, name }) => kind === "nodes" && name === member.name);
-  // A node on this machine reads its certificate from the setup directory, so it needs no copy.
-  const remoteMembers = members.filter((member) => isRenewed(member) && !isLocal(member));
-  const next = remoteMembers.map((member) => deployCommand(request, member));
+  const remoteMembers = members.filter(isRenewed).filter(isRemote);
+  const next = installCommands(request, remoteMembers);
   if (!request.isNewCa) return { issued, members, next };
   return { issued, members, ...newCaSteps(request, remoteMembers, runningNames, next) };
 }
@@ -227,7 +252,7 @@ function newCaSteps(
     `first append ${ca} to the ca.pem of every client, and give the clients their new folders at the end`,
     `the old CA is locked out once ${ca} has replaced the ca.pem of every node`,
   ];
-  if (request.isEmbedded || kubernetesNamespace(remoteMembers) !== null) {
+  if (!deploymentOf(request, remoteMembers).usesFolder) {
     // Only the user knows where these nodes keep their files.
     const step = `append ${ca} to the ca.pem of every node too, and once all have loaded it, replace their cert.pem and key.pem`;
     return { next: [], notes: notes.toSpliced(1, 0, step) };
