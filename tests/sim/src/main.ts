@@ -4,7 +4,7 @@ import { commandOf, log, option, runProgram } from "@raftkv/kit";
 import type { Values } from "@raftkv/kit";
 import { formatLine } from "@raftkv/kit/sim";
 import type { Bundle } from "@raftkv/kit/sim";
-import { UNSHARING, releasedClient } from "@raftkv/jepsen-lite/run/testbed/released";
+import { releasedClient } from "@raftkv/jepsen-lite/run/testbed/released";
 import { build, load } from "./build.js";
 import type { Outcome } from "./outcome.js";
 import { runSeeds } from "./pool.js";
@@ -28,7 +28,7 @@ const OPTIONS = {
   workloads: option.list("run these workloads instead of the seed's", []),
   faults: option.list("cause these faults instead of the seed's, or none", []),
   released: option.flag(
-    "give the queue producers and workers of 0.13.0 too, and `sharing` a client of 0.10.0, built from git's history",
+    "give the queue and the locks clients of 0.13.0 too, built from git's history",
   ),
   bail: option.flag("stop at the first seed that fails"),
   jobs: option.integer("threads", availableParallelism(), 1, 64),
@@ -38,7 +38,7 @@ type Options = Values<typeof OPTIONS>;
 
 async function bundleOf(options: Options): Promise<Bundle> {
   if (!options.released) return build();
-  return build({ released: await releasedClient(), unsharing: await releasedClient(UNSHARING) });
+  return build({ released: await releasedClient() });
 }
 
 function explain(

@@ -72,7 +72,7 @@ describe("The simulator of whole nodes", function () {
     expect(code, output).to.equal(0);
   });
 
-  it("finds no crowd and no empty place in a lock that it shares with 0.10.0 and etcd's clients (C32) @long", async function () {
+  it("finds no crowd and no empty place in a lock that it shares with 0.13.0 and etcd's clients (C32) @long", async function () {
     if (!hasReleasedClient()) this.skip();
     const seeds = ["--from", from, "--seeds", 6, "--jobs", 1];
     const { code, output } = await run(

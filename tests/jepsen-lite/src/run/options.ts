@@ -151,8 +151,7 @@ export function addRunCommand(parser: Argv, run: (arguments_: RunArguments | Rou
         .option("tls", { type: "boolean", describe: "the members use mutual TLS with each other" })
         .option("released", {
           type: "boolean",
-          describe:
-            "the queue and the locks also have clients of 0.13.0, and `sharing` of 0.10.0, built from git's history",
+          describe: "the queue and the locks also have clients of 0.13.0, built from git's history",
         })
         .option("seed", {
           type: "string",

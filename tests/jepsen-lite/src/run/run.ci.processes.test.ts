@@ -15,7 +15,7 @@ describe("a run against real processes", function () {
   });
   after(() => rmSync(out, { recursive: true, force: true }));
 
-  it("keeps what was promised under kill -9, partitions, pauses, changes of the members and leases: registers, transactions and a queue beside 0.3.0", async () => {
+  it("keeps what was promised under kill -9, partitions, pauses, changes of the members and leases: registers, transactions and a queue beside the last release", async () => {
     const seed = drawnSeed();
     const lines: string[] = [];
     const { dir, verdict } = await run(

@@ -29,7 +29,7 @@ import { playFaults } from "./faults/play.js";
 import { planRun } from "./faults/schedule.js";
 import { Standstills } from "./verdict/standstills.js";
 import type { Standstill } from "./verdict/standstills.js";
-import { UNSHARING, releasedClient } from "./testbed/released.js";
+import { releasedClient } from "./testbed/released.js";
 import { workerProcesses } from "./testbed/worker-process.js";
 import { WORKLOADS } from "./workloads/all.js";
 import { busy } from "./workloads/busy.js";
@@ -119,8 +119,6 @@ export async function record(arguments_: RunArguments, tell: Tell): Promise<Reco
   const loadingMs = performance.now() - (arguments_.sinceMs ?? performance.now());
   const releasedUrl = arguments_.released === true ? await releasedClient() : null;
   const released = releasedUrl === null ? undefined : ((await import(releasedUrl)) as Library);
-  const hasSharing = released !== undefined && arguments_.workloads.includes("sharing");
-  const unsharing = hasSharing ? ((await import(await releasedClient(UNSHARING))) as Library) : undefined;
   const originMs = performance.now();
   // The length of a busy run is counted in entries, and each of its steps has a limit.
   const limit = new RunLimit(isBusy ? Infinity : timeMs + LATE_MS_MAX);
@@ -192,7 +190,6 @@ export async function record(arguments_: RunArguments, tell: Tell): Promise<Reco
       random: random.fork(),
       pauseMs,
       released,
-      unsharing,
       startWorkerProcess: workerProcesses(load, releasedUrl),
     };
     for (const workload of workloads) {

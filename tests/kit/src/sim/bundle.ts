@@ -45,16 +45,11 @@ export interface BundleOptions {
   readonly footer?: ((file: string, code: string) => string) | undefined;
   /** The URL of a release's compiled client library, whose sources are then bundled too. */
   readonly released?: string | undefined;
-  /** The same for 0.10.0. */
-  readonly unsharing?: string | undefined;
 }
 
-export async function bundle({ guest, footer, released, unsharing }: BundleOptions = {}): Promise<Bundle> {
+export async function bundle({ guest, footer, released }: BundleOptions = {}): Promise<Bundle> {
   const source = (path: string): string => JSON.stringify(join(ROOT, path));
-  const older = Object.entries({ released, unsharing }).flatMap(([name, url]) => {
-    const path = url && fileURLToPath(url).replace(/dist\/index\.js$/, "src/index.ts");
-    return path === undefined ? [] : `export * as ${name} from ${JSON.stringify(path)};`;
-  });
+  const releasedSource = released && fileURLToPath(released).replace(/dist\/index\.js$/, "src/index.ts");
   const entry = `export { startNode } from ${source("packages/node/src/start-node.ts")};
     export { parseNodeOptions } from ${source("packages/node/src/settings/options.ts")};
     export { etcdApi } from ${source("packages/etcd/src/etcd-api.ts")};
@@ -69,7 +64,7 @@ export async function bundle({ guest, footer, released, unsharing }: BundleOptio
     export { recover } from ${source("packages/node/src/recovery/recover.ts")};
     export { rejoin } from ${source("packages/node/src/recovery/rejoin.ts")};
     export { withSurvey } from ${source("packages/node/src/recovery/survey.ts")};
-    ${older.join("")}
+    ${releasedSource ? `export * as released from ${JSON.stringify(releasedSource)};` : ""}
     ${guest === undefined ? "" : `export * as guest from ${source(guest)};`}`;
   // Tests that only share a helper with simulated ones need not load the bundler.
   const [{ rolldown }, { withSetters }] = await Promise.all([import("rolldown"), import("./tunables.js")]);

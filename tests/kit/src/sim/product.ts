@@ -49,7 +49,6 @@ interface Exports<Guest> {
   readonly client: typeof ClientLibrary;
   /** The client library of a release, if the bundle has one. */
   readonly released?: typeof ClientLibrary;
-  readonly unsharing?: typeof ClientLibrary;
   readonly backup: {
     readonly Destination: typeof Destination;
     readonly catalogOf: typeof catalogOf;

@@ -84,7 +84,6 @@ export async function runSeed(
           random,
           pauseMs: plan.pauseMs,
           released: product.released,
-          unsharing: product.unsharing,
         },
         plan,
         operator,

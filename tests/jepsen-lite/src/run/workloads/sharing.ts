@@ -1,4 +1,4 @@
-// Contenders with different `holders` share one lock with those of 0.10.0 and of etcd's Lock service (C32).
+// Contenders with different `holders` share one lock with those of the last release and of etcd's Lock service (C32).
 import { RaftKvError } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { Lock } from "@raftkv/etcd";
@@ -38,12 +38,12 @@ export const sharing: Workload = {
   name: NAME,
   about: "a lock with several holders: none has more company than it allows, and no place stays empty",
   async start(stage) {
-    const { load, unsharing } = stage;
+    const { load, released } = stage;
     const room: Room = { inside: new Set(), admitted: new Set() };
     const client = await load.client();
-    const older = await load.client({}, undefined, unsharing);
+    const older = await load.client({}, undefined, released);
     const member = new EtcdMember(load, stage.random.fork());
-    contend(stage, client, room, (random) => ofLibrary(older, random, 1));
+    contend(stage, client, room, (random) => ofLibrary(older, random, random.pick(NUMBERS)));
     contend(stage, client, room, () => ofEtcd(client, member));
     for (let at = 0; at < PROCESSES; at += 1) {
       const own = at % 2 === 0 ? client : await load.client();

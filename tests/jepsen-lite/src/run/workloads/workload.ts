@@ -15,8 +15,6 @@ export interface Stage {
   readonly pauseMs: number;
   /** The client library of 0.13.0, if the run is to use it beside the current one. */
   readonly released?: Library | undefined;
-  /** The client library of 0.10.0, the last without `holders`, on the same condition. */
-  readonly unsharing?: Library | undefined;
   /** Starts a process with a queue's worker, and returns a function that signals it. The simulator has none. */
   readonly startWorkerProcess?: (
     endpoints: readonly string[],
