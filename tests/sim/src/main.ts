@@ -27,9 +27,7 @@ const OPTIONS = {
   traces: option.flag("print the trace of each seed"),
   workloads: option.list("run these workloads instead of the seed's", []),
   faults: option.list("cause these faults instead of the seed's, or none", []),
-  released: option.flag(
-    "give the queue and the locks clients of 0.13.0 too, built from git's history",
-  ),
+  released: option.flag("give the queue and the locks clients of 0.13.0 too, built from git's history"),
   bail: option.flag("stop at the first seed that fails"),
   jobs: option.integer("threads", availableParallelism(), 1, 64),
 };
