@@ -64,13 +64,10 @@ export const PROGRAMS = {
     failover: [30, "how long writes stall when the leader fails", bench("failover")],
     sustained: [20, "small puts, gets and large puts, while history is compacted, beside etcd", bench("sustained")],
     returning: [20, "a member dies and returns under a steady load, and then another dies, beside etcd", bench("returning/main")],
-    streams: [30, "appends beside puts; long streams, many streams, trimming", bench("by-turns/streams")],
-    counters: [5, "increments beside puts, and puts while a million keys expire", bench("by-turns/counters")],
     queue: [10, "the work queue beside BullMQ; long queues, many workers, idle workers, order for each key, adds to a key, waits", bench("queue/main")],
     console: [7, "browsing a million keys, and what open pages cost a node; --picture for the README", bench("console/main")],
     wal: [1, "a synced batch in zero-filled, recycled and growing files", bench("wal")],
     store: [5, "the store alone", bench("store")],
-    core: [1, "an entry costs the Raft core no more with a long log, and a follower no more among seven", "packages/raft/dist-test/bench/core.js"],
     report: [1, "writes docs/performance.md and the README's figures; --measure all first makes the runs (55 min)", bench("report")],
   },
 };

@@ -51,9 +51,4 @@ export class Caller {
     taken += valueBytes;
     return pool.subarray(taken - valueBytes, taken);
   }
-
-  /** Returns the values of one batch. */
-  nextValues(): Uint8Array[] {
-    return Array.from({ length: this.job.opsPerBatch }, () => this.nextValue());
-  }
 }

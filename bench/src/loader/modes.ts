@@ -6,8 +6,6 @@ import type { Perform } from "./operations.js";
 import { epochMicros } from "./outage.js";
 import type { Job } from "./protocol.js";
 import type { Run } from "./run.js";
-import { appendToStream, followStream, readStream, writeStream } from "./streams.js";
-import { clientOf } from "./target.js";
 import type { Target } from "./target.js";
 import { watchFanOut, whileWatchingKeys } from "./watch.js";
 
@@ -28,9 +26,6 @@ export const MODES: Record<Job["mode"], Mode> = {
   open: openLoop,
   "open-watched": (run) => whileWatchingKeys(run, openLoop),
   watch: watchFanOut,
-  "stream-writer": writeStream,
-  "stream-follow": followStream,
-  "stream-read": readStream,
 };
 
 function performOf(run: Run): Perform {
@@ -90,14 +85,6 @@ async function outageLoop(run: Run): Promise<void> {
   await Promise.all(probes);
 }
 
-/** Writes one key, or one batch of records if the job fills streams. */
-function fillOne(caller: Caller, number: number): Promise<unknown> {
-  const { job, target } = caller;
-  if (job.operation === "stream-append") return appendToStream(caller);
-  if (job.ttlSeconds === 0) return target.put(keyOf(number), caller.nextValue());
-  return clientOf(target).put(keyOf(number), caller.nextValue(), { ttlSeconds: job.ttlSeconds });
-}
-
 /** Puts each key once, starting at `firstKey`. */
 async function fill(run: Run): Promise<void> {
   const { firstKey, keys } = run.job;
@@ -109,7 +96,7 @@ async function fill(run: Run): Promise<void> {
       for (let isPut = false; !isPut && !run.isStopping;) {
         const begin = performance.now();
         try {
-          await fillOne(caller, number);
+          await caller.target.put(keyOf(number), caller.nextValue());
           run.done(begin);
           isPut = true;
         } catch (error) {

@@ -1,7 +1,6 @@
 import { keyOf } from "./caller.js";
 import type { Caller } from "./caller.js";
 import type { Operation } from "./protocol.js";
-import { appendToStream } from "./streams.js";
 import { clientOf } from "./target.js";
 
 /** Sends one request and waits for its response. */
@@ -18,8 +17,6 @@ export const OPERATIONS: Partial<Record<Operation, Perform>> = {
     Math.random() < MIXED_WRITES
       ? caller.target.put(caller.randomKey(), caller.nextValue())
       : caller.target.get(caller.randomKey(), "linearizable"),
-  "stream-append": appendToStream,
-  increment: ({ target }) => clientOf(target).increment("counter"),
   range: async ({ job, target }) => {
     const { firstKey, keys, rangeKeys } = job;
     const from = firstKey + Math.floor(Math.random() * (keys - rangeKeys + 1));

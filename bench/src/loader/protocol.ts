@@ -9,9 +9,7 @@ export interface Job {
    * - `open`: requests are sent at a fixed rate. `open-watched` also keeps a watch on each key.
    * - `outage`: a closed loop that measures the gaps after the mark.
    * - `steady`: like `outage`, but without probes, and held to `ratePerSecond` unless that is 0. Only Go's loader has it.
-   * - `watch`, `stream-follow`: one writer, and `clients` watchers or followers.
-   * - `stream-writer`: one writer keeps `clients` appends in flight.
-   * - `stream-read`: one reader reads a whole stream.
+   * - `watch`: one writer, and `clients` watchers.
    */
   readonly mode:
     | "closed"
@@ -21,10 +19,7 @@ export interface Job {
     | "open-watched"
     | "outage"
     | "steady"
-    | "watch"
-    | "stream-writer"
-    | "stream-follow"
-    | "stream-read";
+    | "watch";
   readonly operation: Operation;
   readonly clients: number;
   readonly connections: number;
@@ -43,22 +38,9 @@ export interface Job {
   /** The maximum number of batches that the appender has in flight. */
   readonly pipelineSize: number;
   readonly rangeKeys: number;
-  /** The prefix of the streams' names. Each append picks one of `streams` streams at random. */
-  readonly stream: string;
-  readonly streams: number;
-  /** The TTL of the keys that `fill` puts, or 0 for no expiry. */
-  readonly ttlSeconds: number;
 }
 
-export type Operation =
-  | "put"
-  | "get"
-  | "serializable-get"
-  | "mixed"
-  | "range"
-  | "append"
-  | "stream-append"
-  | "increment";
+export type Operation = "put" | "get" | "serializable-get" | "mixed" | "range" | "append";
 
 /** A histogram, as pairs of [microseconds, count]. */
 export type LatencyPairs = readonly (readonly [number, number])[];
@@ -114,7 +96,4 @@ export const JOB_DEFAULTS: Job = {
   opsPerBatch: 1,
   pipelineSize: 16,
   rangeKeys: 1_000,
-  stream: "stream",
-  streams: 1,
-  ttlSeconds: 0,
 };
