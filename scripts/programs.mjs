@@ -56,7 +56,7 @@ export const PROGRAMS = {
     "node-versions": [5, "the tarball installs and runs on each supported Node.js", installing("./package/node-versions.mjs", "checkVersions")],
   },
   bench: {
-    compare: [55, "raftkv beside etcd and a bare echo server (the default)", bench("bench")],
+    compare: [55, "raftkv beside etcd (the default)", bench("bench")],
     design: [7, "what FSM_SYNC_MODE, the appender's pipeline and the log writer's modes gain", bench("by-turns/design")],
     light: [11, "what fresh clusters cost under light loads, beside etcd", bench("light/main")],
     large: [25, "a million keys beside etcd, and ten million: replacement, backup, restart, memory", bench("large/main")],

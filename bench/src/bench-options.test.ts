@@ -24,15 +24,9 @@ describe("Options of the benchmark", () => {
 
   it("give each side its connections, or all the same", () => {
     const of = (list: string): unknown => parseBenchOptions(["--connections", list]).connections;
-    expect(parseBenchOptions([]).connections).to.deep.equal({
-      raftkv: 2,
-      etcd: 2,
-      grpc: 2,
-      echo: 2,
-      before: 2,
-    });
-    expect(of("4")).to.deep.equal({ raftkv: 4, etcd: 4, grpc: 4, echo: 4, before: 4 });
-    expect(of("16,etcd=8")).to.deep.equal({ raftkv: 16, etcd: 8, grpc: 16, echo: 16, before: 16 });
+    expect(parseBenchOptions([]).connections).to.deep.equal({ raftkv: 2, etcd: 2, grpc: 2, before: 2 });
+    expect(of("4")).to.deep.equal({ raftkv: 4, etcd: 4, grpc: 4, before: 4 });
+    expect(of("16,etcd=8")).to.deep.equal({ raftkv: 16, etcd: 8, grpc: 16, before: 16 });
     expect(of("etcd=8,16")).to.deep.equal(of("16,etcd=8"));
     for (const list of ["0", "zookeeper=2", "etcd=", "etcd=x", "etcd=1=2"])
       expect(() => of(list), list).to.throw(UsageError);

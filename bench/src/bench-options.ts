@@ -7,7 +7,7 @@ import type { Workload } from "./workloads/workload.js";
 
 const CONNECTIONS_MAX = 1_024;
 /** Two connections were close to the best choice between 1 and 32 for every side. */
-const CONNECTIONS: Readonly<Record<SideName, number>> = { raftkv: 2, etcd: 2, grpc: 2, echo: 2, before: 2 };
+const CONNECTIONS: Readonly<Record<SideName, number>> = { raftkv: 2, etcd: 2, grpc: 2, before: 2 };
 const SIDE_NAMES = Object.keys(CONNECTIONS) as SideName[];
 
 /** The range workload reads 1,000 keys at a time. */
@@ -15,18 +15,14 @@ const KEYS_MIN = 1_000;
 
 export const ABOUT = `Runs the same heavy loads on three nodes of raftkv and of each installed peer. All clusters run at once and take turns
 at each workload. Prints the medians of the rounds, their ratio, and the range of the rounds' ratios.
-Writes results.json and .html, or etcd-api.json and .html.
+Writes results.json, or etcd-api.json.
 
 Workloads: ${WORKLOADS.map(({ name }) => name).join(", ")}`;
 
 export const QUICK = "--rounds 1 --seconds 1 --warmup 0.3 --warmup-fresh 0.5 --keys 5000";
 
 export const OPTIONS = {
-  peers: someOf(
-    "the other sides (grpc is raftkv through etcd's API, echo is bare sockets without a log)",
-    ["etcd", "grpc", "echo"],
-    ["etcd", "echo"],
-  ),
+  peers: someOf("the other sides (grpc is raftkv through etcd's API)", ["etcd", "grpc"], ["etcd"]),
   before: option.text("a built checkout to compare with", null),
   etcdApi: option.flag("etcd's Go client loads raftkv and etcd, over all endpoints"),
   workloads: option.parsed("names or prefixes, such as put or put-64", "all", workloadsOf),

@@ -1,6 +1,4 @@
 // `npm run bench`: runs the same heavy loads on raftkv and on its peers, in turns.
-import { writeFile } from "node:fs/promises";
-import { join } from "node:path";
 import { ABOUT, OPTIONS, QUICK } from "./bench-options.js";
 import type { BenchOptions } from "./bench-options.js";
 import { EXIT_FAILED, runCommand } from "./command.js";
@@ -12,7 +10,6 @@ import { untilCalm } from "./meters/processes.js";
 import { summarizeProfiles } from "./profile/summary.js";
 import { Progress } from "./progress.js";
 import { saveResults } from "./report/files.js";
-import { htmlReport } from "./report/html.js";
 import { plainTable } from "./report/plain.js";
 import { RESULTS_FORMAT } from "./report/results.js";
 import type { Measurement, Results } from "./report/results.js";
@@ -34,7 +31,7 @@ const AGAIN_SECONDS = 0.5;
 
 async function main(options: BenchOptions, signal: AbortSignal): Promise<number> {
   // etcd runs first, because the open loop's rate is half of etcd's best rate.
-  const wanted = (["etcd", "raftkv", "grpc", "echo"] as const).filter(
+  const wanted = (["etcd", "raftkv", "grpc"] as const).filter(
     (name) => name === "raftkv" || options.peers.includes(name),
   );
   const named = wanted.map((name) => SIDES[name]);
@@ -112,18 +109,17 @@ class Bench {
       },
       diskSyncsPerSecond: this.#diskSyncs,
       sides: this.#sides.map((side) => {
-        const { name, title, unsynced } = side;
+        const { name, title } = side;
         const connections = this.#options.connections[name];
-        return { name, title, version: side.version(), unsynced, connections };
+        return { name, title, version: side.version(), connections };
       }),
       workloads: workloads.map((workload) => {
-        const { countsMemory, curve, name, title, unit } = workload;
+        const { countsMemory, name, title, unit } = workload;
         const { clients, operation, valueBytes } = workload.job(this.#context("raftkv"));
         return {
           name,
           title,
           unit,
-          curve,
           countsMemory,
           clients,
           putBytes: operation === "put" ? valueBytes : null,
@@ -234,12 +230,12 @@ class Bench {
 
   /** Returns half of the side's best median rate of ordinary puts, or null if no puts were measured. */
   #halfOfBest(side: Side): number | null {
-    const curves = new Set(
-      this.#options.workloads.flatMap(({ curve, name, unit }) =>
-        curve !== null && unit === "puts" ? [name] : [],
+    const ordinary = new Set(
+      this.#options.workloads.flatMap(({ isByClients, name, unit }) =>
+        isByClients === true && unit === "puts" ? [name] : [],
       ),
     );
-    const rates = [...curves].flatMap((name) => {
+    const rates = [...ordinary].flatMap((name) => {
       const rounds = this.#measurements.filter((each) => each.side === side.name && each.workload === name);
       return rounds.length === 0 ? [] : [median(rounds.map(({ perSecond }) => perSecond))];
     });
@@ -261,13 +257,7 @@ async function tell(
   process.stdout.write(`\n${describeMachine(results)}\n`);
   for (const table of [speedTable, latencyTable, memoryTable, costTable])
     process.stdout.write(plainTable(table(results)));
-  for (const { title, unsynced } of results.sides) {
-    if (unsynced !== null)
-      process.stdout.write(`${title}: acknowledges before anything is synced; ${unsynced}\n`);
-  }
-  const html = join(outDirectory, `${name}.html`);
-  await writeFile(html, htmlReport(results));
-  process.stdout.write(`\n${json} has the figures, ${html} the curves.\n`);
+  process.stdout.write(`\n${json} has the figures.\n`);
   if (profileDirectory !== null)
     process.stdout.write(`${summarizeProfiles(profileDirectory)} sums up the profiles.\n`);
 }

@@ -1,15 +1,13 @@
 import { put } from "@raftkv/client";
-import type { Operation } from "@raftkv/client";
+import type { Client, Operation } from "@raftkv/client";
 import { Caller } from "./caller.js";
 import type { Run } from "./run.js";
-import { clientOf } from "./target.js";
-import type { Target } from "./target.js";
 
 /** Sends one ordered sequence of atomic batches. */
 export async function appendLoop(run: Run): Promise<void> {
-  const target = run.targets[0] as Target;
+  const target = run.targets[0] as Client;
   const caller = new Caller(run.job, target, 0);
-  const appender = clientOf(target).appender({ pipelineSize: run.job.pipelineSize });
+  const appender = target.appender({ pipelineSize: run.job.pipelineSize });
   while (!run.isStopping) {
     const begin = performance.now();
     await appender.append(batchOf(caller), (_result, error) => {

@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
+import type { Client } from "@raftkv/client";
 import type { Job } from "./protocol.js";
-import type { Target } from "./target.js";
 
 /** All values are cut from this many random bytes, one after another. Snappy looks back only 64 KiB. */
 const POOL_BYTES = 8 * 1024 * 1024;
@@ -27,10 +27,10 @@ export function keyOf(number: number): string {
 /** One simulated client, with its connection. */
 export class Caller {
   readonly job: Job;
-  readonly target: Target;
+  readonly target: Client;
   readonly index: number;
 
-  constructor(job: Job, target: Target, index: number) {
+  constructor(job: Job, target: Client, index: number) {
     this.job = job;
     this.target = target;
     this.index = index;

@@ -1,4 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
+import type { Client } from "@raftkv/client";
 import { appendLoop } from "./append.js";
 import { Caller, keyOf } from "./caller.js";
 import { OPERATIONS } from "./operations.js";
@@ -6,7 +7,6 @@ import type { Perform } from "./operations.js";
 import { epochMicros } from "./outage.js";
 import type { Job } from "./protocol.js";
 import type { Run } from "./run.js";
-import type { Target } from "./target.js";
 import { watchFanOut, whileWatchingKeys } from "./watch.js";
 
 /** An open loop sends its requests in bursts at this interval, because Node.js timers are not much more precise. */
@@ -36,7 +36,7 @@ function performOf(run: Run): Perform {
 
 function callersOf({ job, targets }: Run): Caller[] {
   return Array.from({ length: job.clients }, (_, index) => {
-    return new Caller(job, targets[index % job.connections] as Target, index);
+    return new Caller(job, targets[index % job.connections] as Client, index);
   });
 }
 
@@ -75,7 +75,7 @@ async function outageLoop(run: Run): Promise<void> {
   };
   const timer = setInterval(() => {
     count += 1;
-    const target = run.targets[count % run.targets.length] as Target;
+    const target = run.targets[count % run.targets.length] as Client;
     const probing = probe(new Caller(run.job, target, count));
     probes.add(probing);
     void probing.finally(() => probes.delete(probing));

@@ -1,10 +1,10 @@
 import { setTimeout as delay } from "node:timers/promises";
+import type { Client } from "@raftkv/client";
 import { Latencies } from "./latencies.js";
 import { MODES } from "./modes.js";
 import { OutageWatch } from "./outage.js";
 import { OVERDUE } from "./protocol.js";
 import type { Job, JobResult, Report } from "./protocol.js";
-import type { Target } from "./target.js";
 
 const PROGRESS_EVERY_MS = 250;
 /** A client pauses after an error, so that it does not flood a cluster that is down. */
@@ -14,7 +14,7 @@ const MICROS_PER_SECOND = 1_000_000;
 /** Executes one job and collects its results. */
 export class Run {
   readonly job: Job;
-  readonly targets: readonly Target[];
+  readonly targets: readonly Client[];
   readonly outage: OutageWatch | null;
   readonly #report: (report: Report) => void;
   readonly #latencies = new Latencies();
@@ -26,7 +26,7 @@ export class Run {
   /** Returns the number of an open loop's requests that are due but still queued. */
   overdue: () => number = () => 0;
 
-  constructor(job: Job, targets: readonly Target[], report: (report: Report) => void) {
+  constructor(job: Job, targets: readonly Client[], report: (report: Report) => void) {
     this.job = job;
     this.targets = targets;
     this.byConnection = targets.map(() => 0);

@@ -1,7 +1,6 @@
+import type { Client } from "@raftkv/client";
 import { Caller, keyOf } from "./caller.js";
 import type { Run } from "./run.js";
-import { clientOf } from "./target.js";
-import type { Target } from "./target.js";
 
 const PREFIX = "watched/";
 
@@ -18,7 +17,7 @@ export async function watchFanOut(run: Run): Promise<void> {
   const { clients, connections, keys } = run.job;
   const ending = new AbortController();
   const watches = Array.from({ length: clients }, (_, i) =>
-    clientOf(run.targets[i % connections] as Target).watch({ prefix: PREFIX }, { signal: ending.signal }),
+    (run.targets[i % connections] as Client).watch({ prefix: PREFIX }, { signal: ending.signal }),
   );
   await Promise.all(watches.map(({ started }) => started));
   const watching = watches.map(async (watch) => {
@@ -28,7 +27,7 @@ export async function watchFanOut(run: Run): Promise<void> {
       if (!ending.signal.aborted) await run.failed(error);
     }
   });
-  const writer = new Caller(run.job, run.targets[0] as Target, 0);
+  const writer = new Caller(run.job, run.targets[0] as Client, 0);
   while (!run.isStopping) {
     const value = Buffer.from(writer.nextValue());
     value.writeDoubleLE(performance.now());
@@ -45,7 +44,7 @@ export async function whileWatchingKeys(run: Run, load: (run: Run) => Promise<vo
   const { connections, firstKey, keys } = run.job;
   const ending = new AbortController();
   const watches = Array.from({ length: keys }, (_, i) =>
-    clientOf(run.targets[i % connections] as Target).watch(
+    (run.targets[i % connections] as Client).watch(
       { prefix: keyOf(firstKey + i) },
       { signal: ending.signal },
     ),

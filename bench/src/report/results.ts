@@ -29,8 +29,6 @@ export interface SideResult {
   readonly name: SideName;
   readonly title: string;
   readonly version: string;
-  /** The reason why the side acknowledges writes before syncing them, or null if it syncs first. */
-  readonly unsynced: string | null;
   /** The maximum number of connections of the side's load. */
   readonly connections: number;
 }
@@ -63,7 +61,6 @@ export interface WorkloadResult {
   readonly clients: number;
   /** The size of the values, or null if the workload is not one of puts. */
   readonly putBytes: number | null;
-  readonly curve: { readonly name: string; readonly clients: number } | null;
   readonly countsMemory: boolean;
 }
 

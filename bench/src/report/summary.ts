@@ -117,7 +117,7 @@ export function othersOf({ sides }: Results): SideName[] {
 
 export function titleOf({ sides }: Results, name: SideName): string {
   const side = sides.find((each) => each.name === name);
-  return side === undefined ? name : `${side.title}${side.unsynced === null ? "" : " (no fsync)"}`;
+  return side?.title ?? name;
 }
 
 export interface Row {

@@ -1,5 +1,4 @@
 import { expect } from "chai";
-import { htmlReport } from "./html.js";
 import { heavySection, withSection } from "./page.js";
 import { RESULTS_FORMAT } from "./results.js";
 import type { Measurement, Results } from "./results.js";
@@ -30,12 +29,12 @@ const measurement = (round: number, side: Measurement["side"], perSecond: number
   synced: side === "raftkv",
 });
 
-const side = { unsynced: null, version: "1", connections: 8 };
+const side = { version: "1", connections: 8 };
 const RESULTS: Results = {
   format: RESULTS_FORMAT,
   at: "2026-01-02T00:00:00.000Z",
   commit: "abc",
-  machine: { cpu: "x <1>", cores: 2, memoryBytes: 0, kernel: "6", node: "20", loadBefore: 0 },
+  machine: { cpu: "x", cores: 2, memoryBytes: 0, kernel: "6", node: "20", loadBefore: 0 },
   settings: { rounds: 3, seconds: 1, quick: false },
   diskSyncsPerSecond: [100, 300, 200],
   sides: [
@@ -48,7 +47,6 @@ const RESULTS: Results = {
       title: "put, 64 clients",
       unit: "puts",
       clients: 64,
-      curve: null,
       putBytes: 256,
       countsMemory: true,
     },
@@ -83,12 +81,6 @@ describe("Tables of the benchmark", () => {
 
   it("show the largest node of any round", () => {
     expect(memoryTable(RESULTS).rows[0]).to.deep.equal(["etcd", "1", "3 MiB", "1.00 ×"]);
-  });
-
-  it("go into a page that needs nothing from elsewhere", () => {
-    const page = htmlReport(RESULTS);
-    expect(page).to.include("x &lt;1&gt;").and.to.include("<svg");
-    expect(page).not.to.match(/src=|href=|@import|url\(/);
   });
 });
 

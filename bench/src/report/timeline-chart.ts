@@ -1,10 +1,10 @@
 // Draws the README's picture.
 import { SCENES } from "../returning/scene.js";
 import type { Figures } from "../returning/scene.js";
-import { COLORS } from "./charts.js";
 import type { Run } from "./returning-table.js";
 import { STORES } from "./sustained-table.js";
 
+const COLORS = { raftkv: "#2f7ed8", etcd: "#d8642f" } as const;
 export const CHART_TITLE = "Puts a second while a follower dies and returns, and the leader is killed";
 export const CHARTED_SCENE = "flood";
 

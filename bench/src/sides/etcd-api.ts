@@ -11,12 +11,8 @@ export const grpc: Side = {
   title: TITLE,
 };
 
-/**
- * Returns the side with etcd's Go client as its loader, which spreads its calls over all endpoints. The echo has no
- * such API, and is returned unchanged.
- */
+/** Returns the side with etcd's Go client as its loader, which spreads its calls over all endpoints. */
 export function throughEtcdApi(side: Side): Side {
-  if (side.name === "echo") return side;
   const title = side.name === "raftkv" ? TITLE : side.title;
   return { ...withGoClient(side, (running) => Promise.resolve([...running.pids().keys()])), title };
 }

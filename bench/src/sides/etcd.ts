@@ -34,7 +34,6 @@ export function etcdAt(program: string, { needsLoader }: { readonly needsLoader:
   return {
     name: "etcd",
     title: "etcd",
-    unsynced: null,
     can: ({ mode }) => MODES.includes(mode),
     missing: () => {
       if (versionOf(program, "--version") === null)

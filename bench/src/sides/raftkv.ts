@@ -31,7 +31,6 @@ const PROFILER = new URL("../profile/hook.js", import.meta.url).href;
 export const raftkv: Side = {
   name: "raftkv",
   title: "raftkv",
-  unsynced: null,
   can: () => true,
   missing: () => null,
   prepare: () => Promise.resolve(),

@@ -1,7 +1,7 @@
 import type { Job } from "../loader/protocol.js";
 import type { LoaderCommand } from "../loader/process.js";
 
-export type SideName = "raftkv" | "etcd" | "grpc" | "echo" | "before";
+export type SideName = "raftkv" | "etcd" | "grpc" | "before";
 
 export interface StartOptions {
   /** An existing, empty directory for everything that the servers write. */
@@ -23,8 +23,6 @@ export interface Side {
   readonly title: string;
   /** Returns whether the side's loader supports the job. */
   can(job: Job): boolean;
-  /** The reason why the side acknowledges writes before syncing them, or null if it syncs first. */
-  readonly unsynced: string | null;
   /** Returns what is missing on this machine and how to install it, or null if the side can run. */
   missing(): string | null;
   /** Runs once before any measurement. */

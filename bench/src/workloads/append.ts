@@ -10,6 +10,5 @@ export const append: Workload = {
   unit: "batches",
   needsKeys: false,
   countsMemory: false,
-  curve: null,
   job: (context) => closedJob(context, 1, { operation: "append", opsPerBatch: OPS_PER_BATCH }),
 };

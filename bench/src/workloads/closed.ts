@@ -9,7 +9,7 @@ export function closedJob(context: WorkloadContext, clients: number, shape: Part
   return { ...JOB_DEFAULTS, clients, connections, seconds, warmupSeconds, keys, ...shape };
 }
 
-/** Returns one workload for each number of clients. The report draws them as one curve. */
+/** Returns one workload for each number of clients. */
 export function overClients(
   counts: readonly number[],
   kind: Pick<Workload, "name" | "title" | "unit" | "needsKeys" | "countsMemory">,
@@ -19,7 +19,7 @@ export function overClients(
     ...kind,
     name: `${kind.name}-${clients}`,
     title: `${kind.title}, ${clients.toLocaleString("en-US")} client${clients === 1 ? "" : "s"}`,
-    curve: { name: kind.title, clients },
+    isByClients: true,
     job: (context) => closedJob(context, clients, shape),
   }));
 }
@@ -31,7 +31,7 @@ export function overConnections(workload: Workload, counts: readonly number[]): 
     ...workload,
     name: `${workload.name}@${connectionsMax}`,
     title: `${workload.title}, ${connectionsMax} connection${connectionsMax === 1 ? "" : "s"}`,
-    curve: null,
+    isByClients: false,
     job: (context) => workload.job({ ...context, connectionsMax }),
   }));
 }

@@ -9,6 +9,5 @@ export const mixed: Workload = {
   unit: "requests",
   needsKeys: true,
   countsMemory: false,
-  curve: null,
   job: (context) => closedJob(context, CLIENTS, { operation: "mixed" }),
 };

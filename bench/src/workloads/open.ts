@@ -10,7 +10,6 @@ export const open: Workload = {
   unit: "puts",
   needsKeys: false,
   countsMemory: true,
-  curve: null,
   job: (context) =>
     closedJob(context, CLIENTS, { mode: "open", operation: "put", ratePerSecond: context.openRate }),
 };

@@ -6,7 +6,7 @@ const CLIENTS = 16;
 
 /** Each answer of the range of large values has 8 MiB. */
 const LARGE_CLIENTS = 4;
-const KIND = { unit: "ranges", needsKeys: true, countsMemory: false, curve: null };
+const KIND = { unit: "ranges", needsKeys: true, countsMemory: false };
 
 export const ranges: readonly Workload[] = [
   {

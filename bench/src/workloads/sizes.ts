@@ -26,7 +26,6 @@ export function overSizes(operation: "put" | "get", title: string): Workload[] {
       unit: `${operation}s`,
       needsKeys: operation === "get",
       countsMemory: operation === "put",
-      curve: null,
       job: (context) => closedJob(context, clients, { operation, ...sized(kibibytes, context.keys) }),
     };
   });

@@ -11,7 +11,6 @@ export const watch: Workload = {
   unit: "events",
   needsKeys: false,
   countsMemory: false,
-  curve: null,
   job: (context) => closedJob(context, WATCHERS, { mode: "watch", operation: "put" }),
 };
 
@@ -22,6 +21,5 @@ export const watched: Workload = {
   unit: "puts",
   needsKeys: false,
   countsMemory: false,
-  curve: null,
   job: (context) => closedJob(context, WRITERS, { mode: "closed-watched", operation: "put", keys: WATCHERS }),
 };

@@ -22,7 +22,7 @@ export interface Workload {
   readonly needsKeys: boolean;
   /** Whether the workload counts towards the figure for the largest node. */
   readonly countsMemory: boolean;
-  /** The curve of throughput by clients that the workload is a point of, or null. */
-  readonly curve: { readonly name: string; readonly clients: number } | null;
+  /** Whether the workload is one of a series that differs only in the number of clients. */
+  readonly isByClients?: boolean;
   job(context: WorkloadContext): Job;
 }

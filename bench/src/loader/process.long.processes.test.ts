@@ -1,10 +1,10 @@
 import { expect } from "chai";
-import type { LoaderGroup } from "../loader/group.js";
-import { JOB_DEFAULTS } from "../loader/protocol.js";
-import type { Job, JobResult } from "../loader/protocol.js";
+import type { LoaderGroup } from "./group.js";
+import { JOB_DEFAULTS } from "./protocol.js";
+import type { Job, JobResult } from "./protocol.js";
 import { tmpdir } from "node:os";
 import { withFolder, withLoaders, withSide } from "../running.js";
-import { echo } from "./echo.js";
+import { raftkv } from "../sides/raftkv.js";
 
 const HOOKS = { onMeasuring: () => undefined, onProgress: () => undefined, onRecovered: () => undefined };
 const { signal } = new AbortController();
@@ -19,10 +19,10 @@ async function untilAnswered(loaders: LoaderGroup, job: Job): Promise<JobResult>
   }
 }
 
-/** Runs a job in real loader processes against the echo server. */
+/** Runs a job in real loader processes against a node. */
 function load(job: Partial<Job>, count = 1) {
   return withFolder(tmpdir(), (directory) =>
-    withSide(echo, { directory, nodes: 3, signal, profileDirectory: null }, (running) =>
+    withSide(raftkv, { directory, nodes: 1, signal, profileDirectory: null }, (running) =>
       withLoaders(running.loader, { count, signal }, (loaders) =>
         untilAnswered(loaders, {
           ...JOB_DEFAULTS,
@@ -37,7 +37,7 @@ function load(job: Partial<Job>, count = 1) {
   );
 }
 
-describe("A loader on the bare echo", () => {
+describe("A loader", () => {
   it("counts each answer once, with its latency", async () => {
     const result = await load({});
     expect(result.operations).to.be.greaterThan(0);
@@ -57,10 +57,10 @@ describe("A loader on the bare echo", () => {
     expect(result.operations).to.be.within(1, ticks / 2 + 10);
   });
 
-  it("ends what it began when the loader has no such operation", async () => {
-    await load({ operation: "append" }).then(
+  it("ends what it began when the loader has no such mode", async () => {
+    await load({ mode: "steady" }).then(
       () => expect.fail("it went on"),
-      (error: unknown) => expect(String(error)).to.include("can put and get alone"),
+      (error: unknown) => expect(String(error)).to.include("only the loader in Go"),
     );
   });
 
@@ -68,15 +68,19 @@ describe("A loader on the bare echo", () => {
     const stopping = new AbortController();
     let pids: number[] = [];
     const interrupted = withFolder(tmpdir(), (directory) =>
-      withSide(echo, { directory, nodes: 3, signal: stopping.signal, profileDirectory: null }, (running) => {
-        pids = [...running.pids().values()];
-        return withLoaders(running.loader, { count: 1, signal: stopping.signal }, (loaders) =>
-          loaders.run(
-            { ...JOB_DEFAULTS, clients: 1, connections: 1, seconds: 600 },
-            { ...HOOKS, onMeasuring: () => stopping.abort() },
-          ),
-        );
-      }),
+      withSide(
+        raftkv,
+        { directory, nodes: 3, signal: stopping.signal, profileDirectory: null },
+        (running) => {
+          pids = [...running.pids().values()];
+          return withLoaders(running.loader, { count: 1, signal: stopping.signal }, (loaders) =>
+            loaders.run(
+              { ...JOB_DEFAULTS, clients: 1, connections: 1, seconds: 600 },
+              { ...HOOKS, onMeasuring: () => stopping.abort() },
+            ),
+          );
+        },
+      ),
     );
     await interrupted.then(
       () => expect.fail("it went on"),
