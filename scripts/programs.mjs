@@ -65,9 +65,9 @@ export const PROGRAMS = {
     sustained: [20, "small puts, gets and large puts, while history is compacted, beside etcd", bench("sustained")],
     returning: [20, "a member dies and returns under a steady load, and then another dies, beside etcd", bench("returning/main")],
     queue: [10, "the work queue beside BullMQ; long queues, many workers, idle workers, order for each key, adds to a key, waits", bench("queue/main")],
-    console: [7, "browsing a million keys, and what open pages cost a node; --picture for the README", bench("console/main")],
+    console: [3, "makes the README's picture of the console", bench("console-picture")],
     wal: [1, "a synced batch in zero-filled, recycled and growing files", bench("wal")],
-    store: [5, "the store alone", bench("store")],
+    store: [1, "the store alone, with its defaults or other options", bench("store")],
     report: [1, "writes docs/performance.md and the README's figures; --measure all first makes the runs (55 min)", bench("report")],
   },
 };

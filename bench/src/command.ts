@@ -13,7 +13,6 @@ export const DIRECTORY = option.named(
   option.text("where the data goes; choose the disk to measure", tmpdir()),
 );
 export const OUT = option.named("out", option.text("where the results go", "bench/results"));
-export const JSON_FILE = option.named("json", option.text("a file that gets the figures as well", null));
 export const PROFILE = option.named(
   "profile",
   option.text("a folder for CPU profiles of raftkv's nodes, which slow them", null),

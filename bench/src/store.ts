@@ -1,37 +1,42 @@
-import { fork } from "node:child_process";
-import { writeFile } from "node:fs/promises";
-import { Presets, SingleBar } from "cli-progress";
-import { among, numberIn, option, runProgram } from "@raftkv/kit";
+// `npm run bench store`: shows what an option of the store gains (docs/internals/decisions/0004-store-layout.md).
+import { randomBytes } from "node:crypto";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { Random, among, log, numberIn, option } from "@raftkv/kit";
 import type { Values } from "@raftkv/kit";
-import type { Rate, StoreBenchMessage, StoreBenchTask, StoreFigures } from "./store/measure.js";
-import { DIRECTORY, JSON_FILE, integers } from "./command.js";
+import { Store } from "@raftkv/store";
+import { DIRECTORY, runCommand } from "./command.js";
+import { mebibytes, rate } from "./report/format.js";
+import { withFolder } from "./running.js";
 
-const MIB = 1024 * 1024;
-const PLAIN_LINE_EVERY_MS = 5_000;
+const KEY_BYTES = 16;
+/** The number of entries that are applied together, and of gets between two turns of the event loop. */
+const BATCH = 128;
+const SCAN_ENTRIES = 1_000;
+/** Values are random slices of a buffer that is this much larger than one value. */
+const SPARE_BYTES = 65_536;
+/** The stride is a large prime, so it visits every key once. */
+const STRIDE = 6_700_417;
 
 const SETTABLE = [
+  "blockBytes",
+  "blockCacheBytes",
   "cacheBytes",
   "headerBytesMax",
-  "unwrittenBytesMax",
-  "memtableBytesMax",
-  // The store accepts this as a deprecated alias of `memtableBytesMax`.
-  "unsettledBytesMax",
   "inlineValueBytesMax",
-  "writeBufferBytes",
-  "blockCacheBytes",
-  "blockBytes",
+  "memtableBytesMax",
+  "scanStepsPerEntry",
+  "scanValueBytesMax",
   "tableBytes",
+  "unwrittenBytesMax",
+  "writeBufferBytes",
 ];
 
 const OPTIONS = {
-  keys: integers("the sizes", "10000,100000,1000000", 1_000, 1e8),
-  valueBytes: option.integer("the size of a value", 256, 0, MIB),
-  puts: option.integer("overwrites that are measured", 200_000, 1, 1e9),
-  gets: option.integer("gets that are measured, of each kind", 200_000, 1, 1e9),
-  batch: option.integer("entries applied at once", 128, 1, 100_000),
+  keys: option.integer("keys in the store", 1_000_000, 2 * SCAN_ENTRIES, 1e8),
+  valueBytes: option.integer("the size of a value", 256, 0, 1024 * 1024),
+  count: option.integer("overwrites, gets and scanned entries that are measured", 200_000, 1, 1e9),
   set: option.list("options of the store as NAME=NUMBER, such as inlineValueBytesMax or cacheBytes", []),
   directory: DIRECTORY,
-  jsonFile: JSON_FILE,
 };
 
 function settingOf(pair: string): [name: string, value: number] {
@@ -39,110 +44,67 @@ function settingOf(pair: string): [name: string, value: number] {
   return [among(SETTABLE, name, "--set"), numberIn(0, 2 ** 40)(value, `--set ${name}`)];
 }
 
-async function main(options: Values<typeof OPTIONS>): Promise<number> {
-  const set = Object.fromEntries(options.set.map(settingOf));
-  const { valueBytes, puts, gets, batch, directory } = options;
-  const all: StoreFigures[] = [];
-  for (const keys of options.keys) {
-    all.push(await measure({ directory, keys, valueBytes, puts, gets, batch, options: set }));
-  }
-  process.stdout.write(`${describe(all, valueBytes)}\n`);
-  if (options.jsonFile !== null) {
-    await writeFile(options.jsonFile, `${JSON.stringify({ node: process.version, valueBytes, set, all })}\n`);
-  }
-  return 0;
-}
+const keyOf = (number: number): Buffer => Buffer.from(String(number).padStart(KEY_BYTES, "0"), "latin1");
 
-/** Each size is measured in a new process, so that its memory does not include that of an earlier size. */
-function measure(task: StoreBenchTask): Promise<StoreFigures> {
-  const child = fork(new URL("store/measure.js", import.meta.url), [JSON.stringify(task)]);
-  const stop = (): void => void child.kill();
-  process.once("exit", stop);
-  const progress = new Progress(`${task.keys} keys`);
-  return new Promise((resolve, reject) => {
-    let figures: StoreFigures | null = null;
-    child.on("message", (message: StoreBenchMessage) => {
-      if (message.kind === "figures") ({ figures } = message);
-      else progress.show(message);
-    });
-    child.on("error", reject);
-    child.on("exit", (code, signal) => {
-      process.removeListener("exit", stop);
-      progress.end();
-      if (figures === null) reject(new Error(`the measuring process ended with ${signal ?? code}`));
-      else resolve(figures);
-    });
+async function measure(folder: string, options: Values<typeof OPTIONS>, signal: AbortSignal): Promise<void> {
+  const { count, keys, set, valueBytes } = options;
+  const random = new Random(1);
+  const values = randomBytes(valueBytes + SPARE_BYTES);
+  const open = async (): Promise<Store> => {
+    const opened = await Store.open(folder, Object.fromEntries(set.map(settingOf)));
+    opened.attachGroup({ metadata: () => new Map() });
+    return opened;
+  };
+  let store = await open();
+
+  /** Prints the figures of at least `wanted` operations. Each call of `turn` performs some and returns their number. */
+  const time = async (title: string, wanted: number, turn: (done: number) => Promise<number>) => {
+    const [cpu, beganMs] = [process.cpuUsage(), performance.now()];
+    let done = 0;
+    for (; done < wanted; await nextTurn(null, { signal })) done += await turn(done);
+    const { system, user } = process.cpuUsage(cpu);
+    const perSecond = rate((1000 * done) / (performance.now() - beganMs));
+    const micros = ((user + system) / done).toFixed(1);
+    log(
+      `${title}: ${perSecond}/s, ${micros} µs of CPU each, ${mebibytes(process.memoryUsage.rss())} resident`,
+    );
+  };
+  const put = async (keyAt: (at: number) => number): Promise<number> => {
+    const batch = store.beginBatch();
+    for (let at = 0; at < BATCH; at += 1) {
+      batch.beginEntry(store.applied.index + 1, 1);
+      const offset = random.below(SPARE_BYTES);
+      batch.put(keyOf(keyAt(at)), values.subarray(offset, offset + valueBytes));
+    }
+    await store.applyMutationsRaft(batch);
+    return BATCH;
+  };
+
+  await time("fresh puts", keys, (done) => put((at) => ((done + at) * STRIDE) % keys));
+  await time("overwrites", count, () => put(() => random.below(keys)));
+  // Reopening empties the caches.
+  await store.close({ checkpoint: () => Promise.resolve() });
+  store = await open();
+  await time("cold gets", Math.min(count, keys), async (done) => {
+    for (let at = done; at < done + BATCH; at += 1)
+      if (store.get(keyOf((at * STRIDE + 1) % keys)) === null)
+        throw new Error("a key that was put is not there");
+    return BATCH;
   });
+  await time("scanned entries", count, async () => {
+    const range = { start: keyOf(random.below(keys - SCAN_ENTRIES)), end: null };
+    return (await store.range({ range, limit: SCAN_ENTRIES })).entries.length;
+  });
+  await store.close();
 }
 
-/** Reports progress as a bar on a terminal, and as an occasional line otherwise. */
-class Progress {
-  readonly #name: string;
-  readonly #bar: SingleBar | null;
-  #phase = "";
-  #lineMs = 0;
-
-  constructor(name: string) {
-    this.#name = name;
-    const format = `${name}, {phase} {bar} {percentage}%`;
-    this.#bar = process.stderr.isTTY
-      ? new SingleBar({ format, stream: process.stderr }, Presets.shades_classic)
-      : null;
-    this.#bar?.start(1, 0, { phase: "" });
-  }
-
-  show({ phase, done, of }: { phase: string; done: number; of: number }): void {
-    this.#bar?.setTotal(of);
-    this.#bar?.update(done, { phase });
-    const now = performance.now();
-    if (this.#bar !== null || (phase === this.#phase && now - this.#lineMs < PLAIN_LINE_EVERY_MS)) return;
-    this.#phase = phase;
-    this.#lineMs = now;
-    process.stderr.write(`${this.#name}, ${phase}: ${done} of ${of}\n`);
-  }
-
-  end(): void {
-    this.#bar?.stop();
-  }
-}
-
-/** Formats the figures as a table with one column for each size. */
-function describe(all: readonly StoreFigures[], valueBytes: number): string {
-  const rate = ({ perSecond, cpuMicros }: Rate): string =>
-    `${Math.round(perSecond)}/s ${cpuMicros.toFixed(1)} us`;
-  const mebibytes = (bytes: number): string => `${Math.round(bytes / MIB)} MiB`;
-  const rows: [string, (figures: StoreFigures) => string][] = [
-    ["fresh puts", ({ freshPuts }) => rate(freshPuts)],
-    ["puts", ({ puts }) => rate(puts)],
-    ["hot gets", ({ hotGets }) => rate(hotGets)],
-    ["cold gets", ({ coldGets }) => rate(coldGets)],
-    ["scanned entries", ({ scannedEntries }) => rate(scannedEntries)],
-    ["checkpoint", ({ checkpointMs }) => `${Math.round(checkpointMs)} ms`],
-    ["opening", ({ openMs }) => `${Math.round(openMs)} ms`],
-    [
-      "undoing changes",
-      ({ openUndoingMs, undoneChanges }) => `${undoneChanges} ${Math.round(openUndoingMs)} ms`,
-    ],
-    ["memory", ({ anonymousBytesMax }) => mebibytes(anonymousBytesMax)],
-    ["disk", ({ diskBytes }) => mebibytes(diskBytes)],
-  ];
-  const width = 22;
-  const line = (name: string, cells: readonly string[]): string =>
-    name.padEnd(16) + cells.map((cell) => cell.padStart(width)).join("");
-  return [
-    `values of ${valueBytes} bytes; us: CPU time of one, LevelDB's threads included`,
-    line(
-      "keys",
-      all.map(({ keys }) => `${keys}`),
-    ),
-    ...rows.map(([name, cell]) => line(name, all.map(cell))),
-  ].join("\n");
-}
-
-process.exitCode = await runProgram({
+await runCommand({
   name: "bench store",
-  about: `Fills a store with keys, without a log or a cluster around it, and measures puts, gets, scans, memory, disk and
-opening; each size in a process of its own. 10,000,000 keys of 256 bytes take about 8 GB of disk and several minutes.`,
+  about: `Fills a store with keys, without a log or a cluster around it, and measures puts, gets and scans. The CPU time
+includes LevelDB's threads.`,
   options: OPTIONS,
-  run: main,
+  async run(options, signal) {
+    await withFolder(options.directory, (folder) => measure(folder, options, signal));
+    return 0;
+  },
 });
