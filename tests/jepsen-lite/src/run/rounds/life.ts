@@ -1,7 +1,6 @@
 import { rmSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
-import { RaftKvError, connect } from "@raftkv/client";
-import type { Client } from "@raftkv/client";
+import { RaftKvError } from "@raftkv/client";
 import { metricOf } from "@raftkv/kit";
 import type { Random } from "@raftkv/kit";
 import { NodeFailure } from "@raftkv/kit/cluster";
@@ -11,9 +10,7 @@ import { NO_HEALING } from "../testbed/node-settings.js";
 import { Testbed } from "../testbed/testbed.js";
 import { twoLeaders } from "../verdict/logs.js";
 import { replayLog } from "./replay/replay.js";
-import { allGenerators } from "./workloads/all.js";
-import type { Depth, Load, Reach } from "./workloads/generator.js";
-import { Wire } from "./workloads/wire.js";
+import { RoundLoad } from "./round-load.js";
 
 /** Limits the wait for acknowledged writes, so that a round stays short on a busy machine. */
 const ACKNOWLEDGED_MS_MAX = 3_000;
@@ -23,8 +20,6 @@ const STARTS_CUT_MAX = 2;
 const RECEIVES_MS_MAX = 1_500;
 /** The probability that a cut loses all unsynced changes rather than a random part of them. */
 const LOSES_ALL = 0.3;
-/** The timeout is generous because the machine may be busy. */
-const CLIENT_TIMEOUT_MS = 60_000;
 
 /** A round's load runs for a random fraction of `loadMs`, and until a random fraction of `writes` is acknowledged. */
 export interface RoundSize {
@@ -59,16 +54,13 @@ export class Life {
   readonly #options: LifeOptions;
   readonly #nodes: NodeProcesses;
   readonly #cluster: Testbed;
-  readonly #generators = allGenerators();
-  #client: Client | null = null;
-  /** The load awaits this promise before each operation. */
-  #held: Promise<unknown> = Promise.resolve();
-  #startedMs = { first: performance.now(), last: performance.now() };
+  readonly #load: RoundLoad;
 
   private constructor(options: LifeOptions, cluster: Testbed) {
     this.#options = options;
     this.#cluster = cluster;
     this.#nodes = cluster.processes;
+    this.#load = new RoundLoad(this.#nodes.endpoints, options.random.fork());
   }
 
   /** @throws {NodeFailure} if the cluster does not start. */
@@ -76,24 +68,30 @@ export class Life {
     const { dir, shim } = options;
     // The leaders of all terms are read from the logs.
     const env = { ...options.env, ...NO_HEALING, RAFTKV_LOG_LEVEL: "info" };
-    return new Life(options, await Testbed.start({ nodes: 3, dir, env, shim, bare: true, disk: null }));
+    const life = new Life(options, await Testbed.start({ nodes: 3, dir, env, shim, bare: true, disk: null }));
+    try {
+      await life.#cluster.unlessBroken(life.#load.start());
+    } catch (error) {
+      await life.end({ keep: true });
+      throw error;
+    }
+    return life;
   }
 
   get acknowledged(): number {
-    return this.#generators.reduce((sum, { acknowledged }) => sum + acknowledged, 0);
+    return this.#load.writes.length;
   }
 
   /** Runs one round. Problems are returned rather than thrown. */
-  async round(depth: Depth): Promise<Round> {
+  async round({ isLast }: { readonly isLast: boolean }): Promise<Round> {
     const { dir, random } = this.#options;
     const wrong: string[] = [];
     let [cuts, snapshots] = [0, 0];
     try {
       await this.#cluster.unlessBroken(this.#nodes.settled());
-      snapshots += await this.#loadUntilKilled(random.below(this.#options.size.loadMs), wrong);
+      snapshots += await this.#loadUntilKilled(random.below(this.#options.size.loadMs));
       this.#cut(this.#nodes.names);
       cuts += 1;
-      const first = performance.now();
       // Sometimes cut the power again during startup, so that the writes of recovery are lost as well.
       while (cuts <= STARTS_CUT_MAX && random.chance(0.2)) {
         this.#startMissing();
@@ -102,9 +100,8 @@ export class Life {
         this.#cut(this.#nodes.names);
         cuts += 1;
       }
-      this.#startedMs = { first, last: performance.now() };
       await this.#cluster.startAll();
-      wrong.push(...(await this.#compare(depth)));
+      wrong.push(...(await this.#compare(isLast)));
       snapshots += await this.#snapshotsInstalled();
     } catch (error) {
       if (!(error instanceof NodeFailure || error instanceof RaftKvError)) throw error;
@@ -116,7 +113,7 @@ export class Life {
 
   /** Stops the nodes, and deletes their directories unless `keep` is set. */
   async end({ keep }: { readonly keep: boolean }): Promise<void> {
-    await this.#client?.close();
+    await this.#load.close();
     await this.#cluster.close();
     if (!keep) rmSync(this.#options.dir, { recursive: true, force: true });
   }
@@ -140,18 +137,9 @@ export class Life {
     return (await Promise.all(counts)).reduce((sum, count) => sum + count, 0);
   }
 
-  async #loadUntilKilled(forMs: number, wrong: string[]): Promise<number> {
+  async #loadUntilKilled(forMs: number): Promise<number> {
     const { random } = this.#options;
-    const client = await this.#connected();
-    const wires: Wire[] = [];
-    const load: Load & { stopped: boolean } = {
-      ...this.#reach(client, wires),
-      random: random.fork(),
-      stopped: false,
-      goesOn: () => this.#held.then(() => !load.stopped),
-      found: (what) => wrong.push(what),
-    };
-    const running = Promise.all(this.#generators.map((generator) => generator.run(load)));
+    this.#load.release();
     // Usually wait for some acknowledged writes, so that a slow machine also makes progress before the cut.
     const writes = random.chance(0.8) ? 1 + random.below(this.#options.size.writes) : 0;
     try {
@@ -159,12 +147,8 @@ export class Life {
       const [snapshots] = await this.#cluster.unlessBroken(Promise.all([this.#fallBehind(forMs), ...moment]));
       return snapshots;
     } finally {
-      const killed = this.#cluster.kill(this.#cluster.names);
-      load.stopped = true;
-      // The requests in flight will never be answered.
-      for (const wire of wires) wire.close();
-      this.#client = null;
-      await this.#cluster.unlessBroken(Promise.all([killed, client.close(), running]));
+      this.#load.hold();
+      await this.#cluster.unlessBroken(this.#cluster.kill(this.#cluster.names));
     }
   }
 
@@ -195,8 +179,9 @@ export class Life {
   async #listens(name: string): Promise<void> {
     const answers = this.#nodes.reach(`${name} answers`, () => this.#nodes.status(name));
     await Promise.race([answers, delay(this.#options.size.loadMs)]);
-    this.#held = Promise.allSettled([answers]);
+    this.#load.hold();
     await answers;
+    this.#load.release();
   }
 
   async #acknowledgedMore(writes: number): Promise<void> {
@@ -205,20 +190,10 @@ export class Life {
     while (this.acknowledged < wanted && performance.now() < deadline) await delay(2);
   }
 
-  async #compare(depth: Depth): Promise<string[]> {
-    const { random } = this.#options;
-    const client = await this.#connected();
-    const wrong: string[] = [];
-    const wires: Wire[] = [];
-    const reach = this.#reach(client, wires);
-    // The checks run concurrently, so that a slow one (such as waiting for leases to expire) delays no other.
-    const checks = this.#generators.map((generator) => generator.check(reach, random.fork(), depth));
-    try {
-      for (const found of await this.#cluster.unlessBroken(Promise.all(checks))) wrong.push(...found);
-    } finally {
-      // If one check throws, the others would otherwise keep retrying against dead nodes forever.
-      for (const wire of wires) wire.close();
-    }
+  async #compare(isLast: boolean): Promise<string[]> {
+    const client = await this.#cluster.unlessBroken(this.#load.client());
+    const wrong = await this.#cluster.unlessBroken(this.#load.check(client, { isLast }));
+    await client.close();
     const replicas = await this.#nodes.converged(this.#nodes.names);
     const shown = new Set(replicas.map(contents));
     if (shown.size !== 1) wrong.push(`the replicas differ: ${replicas.map(describe).join("; ")}`);
@@ -239,22 +214,6 @@ export class Life {
     return [
       `the log up to ${stateHashIndex} leads to revision ${revision}, contents ${contents}, state ${state}; ${describe(replica)}`,
     ];
-  }
-
-  #reach(client: Client, wires: Wire[]): Reach {
-    const { endpoints } = this.#nodes;
-    const wire = (): Wire => {
-      const made = new Wire(endpoints);
-      wires.push(made);
-      return made;
-    };
-    return { client, endpoints, startedMs: this.#startedMs, wire };
-  }
-
-  async #connected(): Promise<Client> {
-    const { endpoints } = this.#nodes;
-    this.#client ??= await this.#cluster.unlessBroken(connect({ endpoints, timeoutMs: CLIENT_TIMEOUT_MS }));
-    return this.#client;
   }
 }
 

@@ -111,7 +111,7 @@ async function* liveOnce(
   try {
     for (let round = 1; round <= rounds; round += 1) {
       const startedMs = performance.now();
-      const { cuts, snapshots, wrong } = await life.round(round === rounds ? "all" : "recent");
+      const { cuts, snapshots, wrong } = await life.round({ isLast: round === rounds });
       const seconds = (performance.now() - startedMs) / 1_000;
       sound = wrong.length === 0;
       yield {
