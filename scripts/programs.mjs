@@ -45,7 +45,7 @@ export const PROGRAMS = {
     etcdctl: [2, "etcdctl prints the same for raftkv as for etcd (needs both programs)", check("etcd/etcdctl-main")],
     "etcd-clients": [3, "five etcd clients behave the same with raftkv as with etcd", check("etcd-clients/main")],
     "etcd-watches": [10, "memory and lag of 10,000 watches and 1,000 leases, beside etcd", check("etcd-clients/many-watches-main")],
-    kubernetes: [3, "Kubernetes works on raftkv, and so do the manifests (needs Go, kube-apiserver, root, rclone)", check("kubernetes/main")],
+    kubernetes: [3, "Kubernetes works on raftkv, and accepts the manifests (needs Go and kube-apiserver)", check("kubernetes/main")],
     deploy: [15, "the deployment guides work under a real systemd, Docker and kubelets (needs root, debootstrap)", check("deploy/main")],
     "durable-streams": [5, "streams over HTTP pass the protocol's suite, and outlive kills, deployments and reloads", check("durable-streams/main")],
     histories: [3, "the state machine and the store agree with a model on random histories", "packages/fsm/dist-test/histories/main.js"],

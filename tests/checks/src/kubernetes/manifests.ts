@@ -4,69 +4,19 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parse, parseAllDocuments } from "yaml";
 
-export const ROOT = fileURLToPath(new URL("../../../../..", import.meta.url));
-
-export type Labels = Readonly<Record<string, string>>;
-
-export interface Probe {
-  readonly httpGet: { readonly path: string; readonly port: string };
-  readonly periodSeconds: number;
-  readonly timeoutSeconds: number;
-  readonly failureThreshold: number;
-}
-
-export interface ContainerSpec {
-  readonly command?: readonly string[];
-  readonly args?: readonly string[];
-  readonly env: readonly {
-    readonly name: string;
-    readonly value?: string;
-    readonly valueFrom?: { readonly fieldRef: { readonly fieldPath: string } };
-  }[];
-  readonly envFrom?: readonly Partial<Record<"configMapRef" | "secretRef", { readonly name: string }>>[];
-  readonly ports?: readonly { readonly name: string; readonly containerPort: number }[];
-  readonly volumeMounts: readonly {
-    readonly name: string;
-    readonly mountPath: string;
-    readonly readOnly?: boolean;
-  }[];
-  readonly startupProbe?: Probe;
-  readonly livenessProbe?: Probe;
-  readonly readinessProbe?: Probe;
-}
+const ROOT = fileURLToPath(new URL("../../../..", import.meta.url));
 
 export interface PodTemplate {
-  readonly metadata: { readonly labels: Labels };
   readonly spec: {
-    readonly containers: readonly [ContainerSpec];
-    readonly securityContext: {
-      readonly runAsUser: number;
-      readonly runAsGroup: number;
-      readonly fsGroup: number;
-    };
-    readonly terminationGracePeriodSeconds?: number;
-    readonly volumes: readonly {
-      readonly name: string;
-      readonly secret?: { readonly secretName: string; readonly defaultMode: number };
-      readonly emptyDir?: object;
-      readonly persistentVolumeClaim?: { readonly claimName: string };
-    }[];
+    readonly containers: readonly [{ readonly args: readonly string[] }];
+    readonly volumes: readonly object[];
   };
 }
 
 interface Specs {
   readonly StatefulSet: {
-    readonly serviceName: string;
-    readonly replicas: number;
-    readonly podManagementPolicy: string;
     readonly template: PodTemplate;
     readonly volumeClaimTemplates: readonly { readonly metadata: { readonly name: string } }[];
-  };
-  readonly Service: {
-    readonly clusterIP?: string;
-    readonly publishNotReadyAddresses?: boolean;
-    readonly selector: Labels;
-    readonly ports: readonly [{ readonly port: number; readonly targetPort: string }];
   };
   readonly CronJob: { readonly jobTemplate: { readonly spec: Specs["Job"] } };
   readonly Job: { readonly template: PodTemplate };
@@ -79,7 +29,7 @@ export interface Manifest<Spec = unknown> {
   readonly spec: Spec;
 }
 
-export function contribText(path: string): string {
+function contribText(path: string): string {
   return readFileSync(join(ROOT, "contrib", path), "utf8");
 }
 
@@ -97,7 +47,7 @@ export const MANIFESTS = KUSTOMIZATION.resources.flatMap((file) =>
   }),
 );
 
-export function manifestOf<Kind extends keyof Specs>(kind: Kind, name: string): Manifest<Specs[Kind]> {
+function manifestOf<Kind extends keyof Specs>(kind: Kind, name: string): Manifest<Specs[Kind]> {
   const found = MANIFESTS.find((one) => one.kind === kind && one.metadata.name === name);
   if (found === undefined) throw new Error(`the kustomization has no ${kind} named ${name}`);
   return found as Manifest<Specs[Kind]>;
