@@ -50,7 +50,7 @@ export const PROGRAMS = {
     "durable-streams": [5, "streams over HTTP pass the protocol's suite, and outlive kills, deployments and reloads", check("durable-streams/main")],
     histories: [3, "the state machine and the store agree with a model on random histories", "packages/fsm/dist-test/histories/main.js"],
     controls: [30, "the simulators, the checker and the power cuts catch classic bugs that are planted on purpose", check("controls/main")],
-    readme: [3, "the commands in the README, Getting started and contrib/ work as printed", installing("./readme/check.mjs", "checkReadme")],
+    readme: [3, "the commands in the README and Getting started work as printed", installing("./readme/check.mjs", "checkReadme")],
     packages: [15, "raftkv installs with npm, pnpm and yarn, and from git, and its client loads in test runners, bundlers, Bun and Deno", installing("./package/check.mjs", "checkPackages")],
     platforms: [6, "npm test passes on a bare machine with the newest Node.js, and on an imitated Mac", installing("./platforms/check.mjs", "checkPlatforms")],
     "node-versions": [5, "the tarball installs and runs on each supported Node.js", installing("./package/node-versions.mjs", "checkVersions")],

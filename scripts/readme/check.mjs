@@ -1,11 +1,10 @@
-// `npm run check readme`: runs the commands of the README, Getting started and contrib, in a copy of the checkout.
+// `npm run check readme`: runs the commands of the README and Getting started, in a copy of the checkout.
 import { join } from "node:path";
-import { copyCheckout, refuseBusyPorts, repositoryIn } from "../package/fresh.mjs";
+import { refuseBusyPorts, repositoryIn } from "../package/fresh.mjs";
 import { Failure, Skipped, attempt, inTemporaryFolder, userEnvironment } from "../package/steps.mjs";
 import { tryTypes } from "../package/typed.mjs";
 import { bareCheckout } from "../platforms/bare.mjs";
 import { sumUp } from "../test.mjs";
-import { followContrib } from "./contrib.mjs";
 import { followFirstScreen, followReadme, readmeBlocks } from "./readme.mjs";
 
 const PAGES = {
@@ -23,15 +22,12 @@ const PAGES = {
       followFirstScreen({ ...blocks, firstScreen }, shell),
     );
   },
-  async contrib(folder, check) {
-    await followContrib({ context: await copyCheckout(join(folder, "context")), folder, check });
-  },
 };
 
 /** Prints `N passed, N failed` last, and resolves with an exit code. */
 export async function checkReadme(args) {
   if (!args.every((name) => Object.hasOwn(PAGES, name))) {
-    console.error(`error: name ${Object.keys(PAGES).join(", ")}, or nothing for all`);
+    console.error(`error: name ${Object.keys(PAGES).join(", ")}, or nothing for readme`);
     return 2;
   }
   const totals = { passed: 0, skipped: 0, failed: [] };
@@ -43,7 +39,7 @@ export async function checkReadme(args) {
   };
   try {
     await refuseBusyPorts();
-    for (const name of args.length > 0 ? args : ["readme", "contrib"])
+    for (const name of args.length > 0 ? args : ["readme"])
       await inTemporaryFolder((folder) => PAGES[name](folder, check));
   } catch (error) {
     if (!(error instanceof Failure)) throw error;

@@ -1,4 +1,4 @@
-// Runs the commands of docs/deploy.md as printed. One disposable machine plays all three servers: it has a network
+// Runs the commands of the guides as printed. One disposable machine plays all three servers: it has a network
 // namespace of its own, with the page's addresses on its loopback device. Short scripts stand in for ssh and systemd.
 import { spawnSync } from "node:child_process";
 import { chmodSync, readFileSync } from "node:fs";
@@ -26,6 +26,7 @@ case "$1 $3" in
   "show ActiveState") if [ $pid = 0 ]; then echo ActiveState=failed; else echo ActiveState=active; fi ;;
   enable*)
     value() { sed -n "s/%i/$name/; s/^$1=//p" /etc/systemd/system/raftkv@.service; }
+    touch "/tmp/$name.log"
     runuser -u "$(value User)" -- $(value ExecStart) </dev/null >"/tmp/$name.log" 2>&1 &
     echo $! >"/tmp/$name.pid" ;;
 esac`,
@@ -162,5 +163,27 @@ rm -rf raftkv-setup /etc/raftkv /var/lib/raftkv /tmp/n?.log /tmp/n?.pid; mkdir /
     const output = await runOnMachine(this, script);
     expect(output.match(/^found .*/gm)).to.deep.equal(Array(2).fill("found hello, 1 user, 1 line"));
     expect(output).to.contain("restored s3 in /var/lib/raftkv/s3");
+  });
+});
+
+describe("contrib/README.md", () => {
+  it("sets up the unit by hand, and the node starts again without `init`", async function () {
+    const page = readFileSync("contrib/README.md", "utf8");
+    const section = /^## systemd\n[^]*?(?=^#)/m.exec(page)[0];
+    const recipe = namedBlocks("contrib/README.md", section, { systemd: ["unit", "withoutInit"] });
+    const script = `cp -r ${CHECKOUT}/contrib .
+printf '%s\\n' 'listen-client: 127.0.0.1:7401' 'listen-peer: 127.0.0.1:7501' >n1.yaml
+printf '%s\\n' 'name: n1' 'init: true' 'initial-cluster: n1=127.0.0.1:7501' 'data-dir: /var/lib/raftkv/n1' >>n1.yaml
+${recipe.unit}
+export RAFTKV_ENDPOINTS=127.0.0.1:7401
+${patience}${recipe.withoutInit}
+kill $(cat /tmp/n1.pid)
+while systemctl show --property ActiveState raftkv@n1 | grep -q =active; do sleep 0.2; done
+systemctl enable --now raftkv@n1
+${patience}cat /etc/raftkv/n1.yaml
+`;
+    expect(await runOnMachine(this, [NETWORK, script])).to.match(
+      /name: n1\ninitial-cluster: .*\ndata-dir: \S+\s*$/,
+    );
   });
 });

@@ -13,8 +13,4 @@ describe("the commands of the manual work as printed", () => {
   it("in all of the README and Getting started, with the install from git @long", function () {
     return expectToPass(this, "readme", "readme");
   });
-
-  it("in the recipes of contrib @long", function () {
-    return expectToPass(this, "readme", "contrib");
-  });
 });

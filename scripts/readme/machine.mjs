@@ -25,9 +25,9 @@ done
 echo ready
 read -r _ || true`;
 
-/** Both recipes begin on a machine without raftkv, where every user can run Node.js. */
+/** The guides begin on a machine without raftkv, where every user can run Node.js. */
 const CLEAN_UP = `
-rm -rf /src /packed /tmp/raftkv /etc/raftkv /var/lib/raftkv /usr/local/bin/raftkv /usr/local/lib/node_modules/raftkv
+rm -rf /etc/raftkv /var/lib/raftkv /usr/local/bin/raftkv /usr/local/lib/node_modules/raftkv
 sed --in-place /^raftkv:/d /etc/passwd /etc/shadow /etc/group /etc/gshadow || true
 chmod a+x /root`;
 
@@ -42,7 +42,7 @@ export function setUpError(complaint) {
 }
 
 /**
- * Calls `use` with a new machine. `line(commandLine, { cwd, user })` wraps a command so that it runs there, `env` is
+ * Calls `use` with a new machine. `line(commandLine)` wraps a command so that it runs there, `env` is
  * the environment to give it, and `outside(path)` returns the host's path to one of the machine's files.
  * @throws {Skipped} this user or kernel cannot create the machine.
  */
@@ -68,13 +68,8 @@ export async function withMachine(folder, use) {
       ...inherited,
       PATH: `/usr/local/bin:${PATH}:/usr/sbin:/sbin`,
       TMPDIR: "/tmp",
-      npm_config_prefix: "/usr/local",
     },
-    line: (commandLine, { cwd = "/", user = "root" } = {}) =>
-      ["nsenter", `--target=${holder.pid}`, "--mount", "chroot", `--userspec=${user}`, root].concat(
-        ["env", `--chdir=${cwd}`],
-        commandLine,
-      ),
+    line: (commandLine) => ["nsenter", `--target=${holder.pid}`, "--mount", "chroot", root, ...commandLine],
     outside: (path) => join(`/proc/${holder.pid}/root`, root, path),
   };
   try {

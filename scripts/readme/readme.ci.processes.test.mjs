@@ -1,11 +1,10 @@
-import { chmodSync, mkdirSync, readFileSync } from "node:fs";
+import { chmodSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
 import { byTier } from "../../tests/kit/dist/index.js";
 import { write } from "../checkout/tiny-checkout.mjs";
 import { Failure, Skipped, inTemporaryFolder, userEnvironment } from "../package/steps.mjs";
 import { runBlock } from "./blocks.mjs";
-import { contribBlocks, stagesOf } from "./contrib.mjs";
 import { setUpError } from "./machine.mjs";
 import { followReadme, readPages, readmeBlocks } from "./readme.mjs";
 
@@ -78,9 +77,6 @@ describe("the check of the README", () => {
         'under "Kill a node"',
       );
     }
-    const contrib = readFileSync("contrib/README.md", "utf8");
-    expect(contribBlocks(contrib).command).to.contain("npm run pack");
-    expect(() => contribBlocks(`${contrib}\n\`\`\`sh\nls\n\`\`\`\n`)).to.throw("contrib/README.md has");
   });
 
   it("sees a failure that a shell would pass over", async () => {
@@ -88,7 +84,7 @@ describe("the check of the README", () => {
       expect(await runBlock(block, {}).catch((error) => error), block).to.be.instanceOf(Failure);
   });
 
-  it("skips contrib only where the system has no namespace or overlay for it", () => {
+  it("skips the guides only where the system has no namespace or overlay for it", () => {
     const absent = [
       "unshare: unshare failed: Operation not permitted",
       "mount: /x: unknown filesystem type 'overlay'.",
@@ -101,12 +97,5 @@ describe("the check of the README", () => {
     expect([...absent, ...broken].filter((said) => setUpError(said) instanceof Skipped)).to.deep.equal(
       absent,
     );
-  });
-
-  it("reads a Dockerfile's stages, with their continued lines", () => {
-    expect(stagesOf("# RUN no\nFROM a AS b\nRUN x \\\n  && y\n\nFROM c\nUSER d\n")).to.deep.equal([
-      [["RUN", "x   && y"]],
-      [["USER", "d"]],
-    ]);
   });
 });
