@@ -23,6 +23,10 @@ export const LOADS = {
     return (round) => client.put(`setting/${round % 100}`, VALUE);
   },
 
+  async counters({ client }) {
+    return (round) => client.increment(`count/${round % 100}`);
+  },
+
   async locks({ client, uses }) {
     return () => times(uses, (at) => client.withLock(`lock/${at % LOCKS}`, async () => undefined));
   },

@@ -1,12 +1,13 @@
 import { expect } from "chai";
+import { byTier } from "@raftkv/kit";
 import { planCluster } from "@raftkv/kit/cluster";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { WATCHED_ENV, watchOverChanges } from "../watches/watched.js";
 import { killAll, killLeader } from "./kills.js";
 import type { Verdict } from "./verdict.js";
 
-const KEYS = 400;
-const READERS = 10;
+const KEYS = byTier(400, 10_000);
+const READERS = byTier(10, 100);
 const PUTS = 200;
 
 const silent = (): void => undefined;
@@ -39,7 +40,7 @@ describe("real processes, killed with SIGKILL", () => {
 
   // This test must run first, because its check of the compaction floor assumes an empty cluster.
   it("watches see every event once, in order, over killed leaders and a compaction (F6) @ci", async () => {
-    const verdict = await watchOverChanges(nodes, { keys: KEYS, readers: READERS, log: silent });
+    const verdict = await watchOverChanges(nodes, { keys: KEYS, readers: READERS });
     expect(verdict.wrong).to.deep.equal([]);
     expect(verdict.puts).to.equal(2.5 * KEYS);
     expect(verdict.events).to.equal(verdict.puts * (1 + READERS));

@@ -21,7 +21,7 @@ export interface GroupCommitOptions {
   readonly proposers: number;
   /** The number of sequential puts per proposer. */
   readonly puts: number;
-  /** The number of puts per proposer in a second, slower run under strace. Zero skips that run. */
+  /** The number of puts per proposer in a second, slower run under strace. */
   readonly tracedPuts: number;
 }
 
@@ -32,7 +32,6 @@ export interface SyncsOfPuts {
   readonly committed: number;
   /** The increase in `raftkv_wal_fsyncs_total`. */
   readonly syncs: number;
-  readonly seconds: number;
 }
 
 export interface GroupCommit {
@@ -66,7 +65,7 @@ export async function checkGroupCommit(options: GroupCommitOptions): Promise<Gro
     await untilAtRest(cluster);
     const load = await measure(cluster, leader.name, clients, options.proposers, options.puts);
     let traced: GroupCommit["traced"] = null;
-    if (options.tracedPuts > 0 && straceMissing("attach") === null) {
+    if (straceMissing("attach") === null) {
       const strace = await Strace.attach(leader.pid, join(traces, leader.name), LOG_CALLS);
       const isSync = syncsWritesToLog(leader.pid) ? isWrite : ({ name }: SystemCall) => name === "fdatasync";
       const counted = await measure(cluster, leader.name, clients, options.proposers, options.tracedPuts);
@@ -93,14 +92,12 @@ async function measure(
   const count = (name: string): Promise<number> => metricOf(cluster.endpoint(leader), name);
   const syncsBefore = await count("raftkv_wal_fsyncs_total");
   const committedBefore = await count("raftkv_proposals_committed_total");
-  const startMs = performance.now();
   await Promise.all(
     Array.from({ length: proposers }, async (_, proposer) => {
       const client = clients[proposer % clients.length] as Client;
       for (let i = 0; i < puts; i += 1) await client.put(`k${(proposer * puts + i) % KEYS}`, VALUE);
     }),
   );
-  const seconds = (performance.now() - startMs) / 1_000;
   // The leader may finish its own sync of the last entries after it has acknowledged them.
   await untilAtRest(cluster);
   const syncs = await count("raftkv_wal_fsyncs_total");
@@ -108,6 +105,5 @@ async function measure(
     acknowledged: proposers * puts,
     committed: (await count("raftkv_proposals_committed_total")) - committedBefore,
     syncs: syncs - syncsBefore,
-    seconds,
   };
 }

@@ -8,7 +8,6 @@ export interface WatchedOptions {
   readonly keys: number;
   /** The number of watches on the prefix that covers all keys. */
   readonly readers: number;
-  readonly log: (line: string) => void;
 }
 
 export interface WatchedVerdict {
@@ -39,7 +38,7 @@ const PATIENT = { limitMs: 240_000 };
  */
 export async function watchOverChanges(
   nodes: NodeProcesses,
-  { keys, log, readers }: WatchedOptions,
+  { keys, readers }: WatchedOptions,
 ): Promise<WatchedVerdict> {
   const clients: Client[] = [];
   const client = async (): Promise<Client> => {
@@ -55,20 +54,17 @@ export async function watchOverChanges(
       ...Array.from({ length: readers }, () => follow(PREFIX, ofPrefix.watch({ prefix: PREFIX }))),
     ];
     await Promise.all(seen.map(({ watch }) => watch.started));
-    log(`${seen.length} watches have begun`);
     const expected = new Map<string, number[]>(names.map((name) => [name, []]));
     await putAll(writer, names, expected);
     const restarted = nodes.changeLeader();
     const half = names.filter((_, i) => i % 2 === 0);
     await Promise.all([putAll(writer, half, expected), restarted]);
-    log("the leader was killed while every second key was put again");
     const { modRevision: revision } = await until("a key", () => writer.get(half.at(-1) ?? ""));
     const past = async () =>
       seen.every((one) => one.error !== null || one.watch.nextRevision > revision) ? true : null;
     await until(`every watch is past ${revision}`, past, PATIENT);
     const { floor } = await writer.compact(revision);
     await nodes.changeLeader();
-    log(`what is below ${floor} was compacted, and the leader killed again`);
     await putAll(writer, names, expected);
     const all = [...expected.values()].flat().sort((a, b) => a - b);
     const wanted = (one: Seen): readonly number[] =>

@@ -1,5 +1,7 @@
-import { log, option } from "@raftkv/kit";
+import { log, option, runProgram } from "@raftkv/kit";
 import type { Values } from "@raftkv/kit";
+import { FIRST, GROWTH, growAndShrink } from "./grow-and-shrink.js";
+import { restartAll } from "./rolling-restart.js";
 import { show } from "./show.js";
 import type { Scene } from "./show.js";
 
@@ -14,8 +16,11 @@ const SMALL_LOGS = {
   RAFTKV_LOG_KEEP_ACTIVE_BYTES: "65536",
 };
 
-/** The options that `check members` and `check rolling` share. */
-export const OPTIONS = {
+const PARTS = ["growth", "restart"] as const;
+
+const OPTIONS = {
+  only: option.list("the parts to run", PARTS, PARTS),
+  rounds: option.integer("restarts of each node", 3, 0),
   seed: option.seed(),
   pause: option.integer("milliseconds that a client pauses between requests", 10, 0),
   rest: option.integer("milliseconds between two steps", 1_500, 0),
@@ -24,7 +29,7 @@ export const OPTIONS = {
 };
 
 /** Runs `play` under load on a cluster that starts with `first` members, and prints the verdict. */
-export async function checkUnderLoad(
+async function checkUnderLoad(
   { first, stallMsMax }: { readonly first: number; readonly stallMsMax: number },
   { pause, seed, snapshots, workload }: Values<typeof OPTIONS>,
   play: (scene: Scene) => Promise<void>,
@@ -43,3 +48,29 @@ export async function checkUnderLoad(
   log(ok ? `kept: ${summary}` : `BROKEN (${findings.length})`);
   return ok;
 }
+
+async function check(values: Values<typeof OPTIONS>): Promise<boolean> {
+  const { only, rest, rounds } = values;
+  const parts = {
+    growth: () =>
+      checkUnderLoad({ first: FIRST, stallMsMax: 2_000 }, values, (scene) =>
+        growAndShrink(scene, GROWTH, rest),
+      ),
+    restart: () =>
+      checkUnderLoad({ first: 3, stallMsMax: 500 }, values, (scene) => restartAll(scene, rounds, rest)),
+  };
+  let isKept = true;
+  for (const part of only) if (!(await parts[part]())) isKept = false;
+  return isKept;
+}
+
+process.exitCode = await runProgram({
+  name: "check members",
+  about: `Each part runs under load, and fails if a request fails or takes too long, a history is wrong, or the replicas differ.
+
+  growth   grows a cluster from one member to five and shrinks it to three others, under clients that were given
+           only the first address. A request may take 2 s
+  restart  restarts three nodes one after another. A request may take 500 ms`,
+  options: OPTIONS,
+  run: check,
+});
