@@ -1,7 +1,5 @@
 import { execFile } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
-import { readdir, stat } from "node:fs/promises";
-import { join } from "node:path";
 import { promisify } from "node:util";
 
 const run = promisify(execFile);
@@ -39,19 +37,6 @@ export function sumOf(statistics: string, isDisk: (name: string) => boolean): nu
     if (isDisk(fields[NAME] ?? "")) sectors += Number(fields[SECTORS_WRITTEN]);
   }
   return sectors * SECTOR_BYTES;
-}
-
-/** Returns the disk space that the folder's files occupy, without holes. Files deleted meanwhile count as empty. */
-export async function folderBytes(folder: string): Promise<number> {
-  const entries = await readdir(folder, { withFileTypes: true, recursive: true });
-  const sizes = await Promise.all(
-    entries.map(async (entry) => {
-      if (!entry.isFile()) return 0;
-      const found = await stat(join(entry.parentPath, entry.name)).catch(() => null);
-      return (found?.blocks ?? 0) * 512;
-    }),
-  );
-  return sizes.reduce((sum, each) => sum + each, 0);
 }
 
 function isHardware(name: string): boolean {

@@ -6,7 +6,7 @@ import { STORES } from "./sustained-table.js";
 
 const COLORS = { raftkv: "#2f7ed8", etcd: "#d8642f" } as const;
 export const CHART_TITLE = "Puts a second while a follower dies and returns, and the leader is killed";
-export const CHARTED_SCENE = "flood";
+const CHARTED_SCENE = "flood";
 
 const [WIDTH, HEIGHT, TOP, BOTTOM, LEFT, RIGHT] = [720, 320, 78, 290, 64, 696];
 /** The loader reports four times a second. Windows of two reports still show a pause of a second as zero. */

@@ -91,7 +91,7 @@ const TXN_DEPTH_MAX = 4;
 /** Sorts after all keys. It replaces "\0" as a range end, with which etcd misses a delete that overlaps a put. */
 export const BEHIND_ALL = "\xff\xff\xff";
 
-export const toBase64 = (text: string): string => Buffer.from(text, "latin1").toString("base64");
+const toBase64 = (text: string): string => Buffer.from(text, "latin1").toString("base64");
 
 /** Returns the range end for `prefix`, as etcd's client computes it. */
 export function endOfPrefix(prefix: string): string {

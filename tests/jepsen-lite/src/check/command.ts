@@ -11,7 +11,7 @@ import { readHistory } from "./read-history.js";
 import { windowOf } from "./window.js";
 
 /** Scripts depend on these exit codes. */
-export const CHECK_EXIT = { linearizable: 0, notLinearizable: 1, unreadable: 2, undecided: 3 } as const;
+const CHECK_EXIT = { linearizable: 0, notLinearizable: 1, unreadable: 2, undecided: 3 } as const;
 
 const VERDICTS = { true: "linearizable", false: "not linearizable", null: "undecided" } as const;
 
