@@ -1,6 +1,6 @@
 import { REPLY_ERROR, RaftKvError } from "@raftkv/protocol";
 import type { Reply, WireRequest } from "@raftkv/protocol";
-import { WireConnection } from "@raftkv/jepsen-lite/run/rounds/workloads/wire";
+import { WireConnection } from "@raftkv/jepsen-lite/run/network/wire-connection";
 import { NothingDone, TIMEOUT_MS } from "@raftkv/jepsen-lite/run/load";
 import type { Load } from "@raftkv/jepsen-lite/run/load";
 
