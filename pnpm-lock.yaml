@@ -170,9 +170,6 @@ importers:
 
   bench:
     dependencies:
-      '@raftkv/chaos':
-        specifier: workspace:*
-        version: link:../packages/chaos
       '@raftkv/cli':
         specifier: workspace:*
         version: link:../packages/cli
@@ -203,15 +200,9 @@ importers:
       hdr-histogram-js:
         specifier: ^3.0.1
         version: 3.0.1
-      msgpackr:
-        specifier: 2.1.3
-        version: 2.1.3
       raft-ts:
         specifier: workspace:*
         version: link:../packages/raft
-      ws:
-        specifier: ^8.23.0
-        version: 8.23.0
     devDependencies:
       '@raftkv/kit':
         specifier: workspace:*
@@ -222,9 +213,6 @@ importers:
       '@types/cli-progress':
         specifier: ^3.11.6
         version: 3.11.6
-      '@types/ws':
-        specifier: ^8.18.2
-        version: 8.18.2
 
   packages/base:
     devDependencies:
@@ -626,9 +614,6 @@ importers:
       '@raftkv/etcd':
         specifier: workspace:*
         version: link:../../packages/etcd
-      '@raftkv/fsm':
-        specifier: workspace:*
-        version: link:../../packages/fsm
       '@raftkv/http':
         specifier: workspace:*
         version: link:../../packages/http
@@ -653,16 +638,9 @@ importers:
       raft-ts:
         specifier: workspace:*
         version: link:../../packages/raft
-      ws:
-        specifier: ^8.23.0
-        version: 8.23.0
       yaml:
         specifier: ^2.9.1
         version: 2.9.1
-    devDependencies:
-      '@types/ws':
-        specifier: ^8.18.2
-        version: 8.18.2
 
   tests/compatibility:
     dependencies:

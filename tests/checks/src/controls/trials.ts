@@ -100,9 +100,8 @@ export function bench(finding: string): Trial {
       const cluster = await startCluster({ nodes: 1, processes: true, env });
       // With one caller, no put is under way that would make the older value a right answer.
       const load = ["--rate=0", "--callers=1", "--time=1m", "--endpoints", cluster.endpoint("n1")];
-      const said = await outputOf(["packages/cli/bin/raftkv.cjs", "bench", ...load]).finally(() =>
-        cluster.close(),
-      );
+      const said = await outputOf(["packages/cli/bin/raftkv.cjs", "bench", ...load]);
+      await cluster.close();
       return said.split("\n").find((line) => line.startsWith("FAILED: ") && line.includes(finding)) ?? null;
     },
   };
