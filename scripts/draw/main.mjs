@@ -69,6 +69,7 @@ async function run(options) {
   log(
     `${chosen.length} of ${pool.length} mutants${options.at.length === 0 ? `, --seed ${options.seed}` : ""}`,
   );
+  if (chosen.length === 0) return true;
   const folder = realpathSync(mkdtempSync(join(tmpdir(), "raftkv-draw-")));
   atExit(() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }));
   const copies = Array.from({ length: options.jobs }, (_, job) => join(folder, `${job}`));

@@ -110,7 +110,7 @@ describe("the bundled command", () => {
 
   it("has the whole node in the entry file, so that a running node survives an upgrade of the bundle", () => {
     const entry = readFileSync(new URL("../../dist/bundle/node.cjs", import.meta.url), "utf8");
-    expect(entry).to.contain("class LogWriter").and.contain("/etcdserverpb.KV/");
+    expect(entry).to.contain("RAFTWAL").and.contain("/etcdserverpb.KV/");
   });
 
   it("writes its cache once, even concurrently, and replaces damaged files", async () => {

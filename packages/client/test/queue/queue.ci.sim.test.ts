@@ -550,6 +550,8 @@ describe("a work queue (C15)", () => {
         await reaches(jobs, { waiting: 299, delayed: 1, active: 1, dead: 1 });
         expect((await all(client.queues())).toSorted()).to.deep.equal(["jobs", "jobs-2"]);
         expect(await jobs.purge("dead")).to.equal(1);
+        // Workers of 0.13.0 leave claims under this prefix too.
+        await client.put("queues/jobs/v1/claimed/1/1", "");
         expect(await jobs.purge("all")).to.equal(299 + 1 + 1);
         await own.close();
         await until("no key is left", async () => (await client.count({ prefix: "queues/jobs/v1/" })) === 0);

@@ -106,7 +106,7 @@ describe("permissions while authentication is on (A1, A3)", () => {
   it("NEEDS lists every operation and HTTP route", () => {
     expect(Object.keys(NEEDS.own)).to.have.members(Object.keys(Op));
     const routes = readFileSync(new URL("../../src/http/http-routes.ts", import.meta.url), "utf8");
-    const paths = Array.from(routes.matchAll(/case "(\/[^"]*)"/g), ([, path]) => path);
+    const paths = [...new Set(Array.from(routes.matchAll(/"(\/\w[\w/-]*)"/g), ([, path]) => path))];
     expect(paths).to.include("/health");
     expect(Object.keys(NEEDS.http)).to.include.members(paths);
   });

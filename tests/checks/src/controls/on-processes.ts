@@ -1,4 +1,5 @@
 // Bugs that jepsen-lite and its rounds of power cuts must catch.
+import { markOf } from "@raftkv/jepsen-lite/run/verdict/verdict";
 import { CONTROLS as DISK_CONTROLS } from "@raftkv/kit/harness/patches";
 import type { Control } from "./control.js";
 import { jepsen, powerCuts } from "./trials.js";
@@ -7,7 +8,7 @@ import type { JepsenRun } from "./trials.js";
 /** Accepts a failed check of one of these workloads. */
 function byCheck(...names: readonly string[]): JepsenRun["caughtBy"] {
   return ({ workloads }) => {
-    const bad = workloads.find(({ name, ok }) => ok === false && names.includes(name));
+    const bad = workloads.find((one) => markOf(one) === "BAD" && names.includes(one.name));
     return bad === undefined ? null : `${bad.name}: ${bad.explanation.split("\n")[0]}`;
   };
 }
@@ -123,14 +124,14 @@ export const ON_PROCESSES: readonly Control[] = [
     // This seed selects infrequent checkpoints and a large memtable.
     seed: 158,
     patches: DISK_CONTROLS["no-checkpoint"],
-    trial: powerCuts("no-checkpoint", "nosync"),
+    trial: powerCuts("no-checkpoint", /^the replicas differ|^the log up to|^past: |ended with (?:70|74|76)/),
   },
   {
     name: "fast log time",
     about: "log time runs twice as fast as the leader's clock (F5)",
     seed: 41,
     patches: DISK_CONTROLS["fast-log-time"],
-    trial: powerCuts("fast-log-time", "nosync"),
+    trial: powerCuts("fast-log-time", /^lease: expired early/),
   },
   {
     name: "leases end early",

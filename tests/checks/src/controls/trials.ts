@@ -74,20 +74,33 @@ export function jepsen({ caughtBy, nemesis, seconds, workload }: JepsenRun): Tri
       await outputOf([JEPSEN, ...load, "--seed", seed, "--floor", 0, "--pause", 20, "--out", out], env);
       const found = readdirSync(out).find((name) => name.endsWith(`-seed-${seed}`));
       const results = join(out, found ?? "", "results.json");
-      return existsSync(results) ? caughtBy(JSON.parse(readFileSync(results, "utf8")) as RunVerdict) : null;
+      if (!existsSync(results)) return null;
+      const verdict = JSON.parse(readFileSync(results, "utf8")) as RunVerdict;
+      for (const finding of verdict.findings) unlessMisfit(finding);
+      return caughtBy(verdict);
     },
   };
 }
 
-/** Runs rounds of power cuts, which plant the control themselves, until one loses data. */
-export function powerCuts(control: DiskControl, mode: string): Trial {
+/** Runs rounds of power cuts, which plant the control themselves, until one fails. It must do so with this finding. */
+export function powerCuts(control: DiskControl, expected: RegExp): Trial {
   return {
     harness: "power-loss",
     async run({ out, seed }) {
-      const options = ["--rounds", 20, "--seed", seed, "--mode", mode, "--control", control, "--dir", out];
-      const [, round, wrong = ""] =
-        /^(round \d+): .* LOST\n {2}(.*)$/m.exec(await outputOf([JEPSEN, ...options])) ?? [];
-      return round === undefined ? null : `${round}: ${unlessMisfit(wrong)}`;
+      const options = [
+        "--rounds",
+        20,
+        "--seed",
+        seed,
+        "--mode",
+        "nosync",
+        "--control",
+        control,
+        "--dir",
+        out,
+      ];
+      const findings = (await outputOf([JEPSEN, ...options])).match(/(?<=^ {2})\S.*/gm) ?? [];
+      return findings.map(unlessMisfit).find((finding) => expected.test(finding)) ?? null;
     },
   };
 }

@@ -2,17 +2,25 @@ import { RaftKvError } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import type { Random } from "@raftkv/kit";
 import type { Stage } from "../workloads/workload.js";
+import type { OldVersions } from "./old-versions.js";
 
 const PREFIX = "ballast/";
 const LARGE_BYTES = [2_000, 200_000] as const;
-const LARGE_KEYS = 16;
+const OVERWRITTEN_KEYS = 16;
 const BURST = 48;
 const TTL_MS = [40, 600] as const;
 
-type Turn = (client: Client, random: Random) => Promise<unknown>;
+type Turn = (client: Client, random: Random, versions: OldVersions) => Promise<unknown>;
 
-const putLarge: Turn = (client, random) =>
-  client.put(`${PREFIX}large/${random.below(LARGE_KEYS)}`, "x".repeat(random.between(...LARGE_BYTES)));
+const putLarge: Turn = (client, random, versions) =>
+  versions.put(
+    client,
+    `${PREFIX}large/${random.below(OVERWRITTEN_KEYS)}`,
+    "x".repeat(random.between(...LARGE_BYTES)),
+  );
+
+const putSmall: Turn = (client, random, versions) =>
+  versions.put(client, `${PREFIX}small/${random.below(OVERWRITTEN_KEYS)}`, String(random.below(2 ** 30)));
 
 const putNewKeys: Turn = (client, random) =>
   Promise.all(
@@ -22,7 +30,7 @@ const putNewKeys: Turn = (client, random) =>
   );
 
 /** Makes the store remove things: keys that expire, ranges of keys, and old history. */
-const remove: Turn = async (client, random) => {
+const remove: Turn = async (client, random, versions) => {
   const lease = await client.lease({ ttlSeconds: random.between(...TTL_MS) / 1000 });
   lease.stop();
   const puts = ["a", "b", "c"].map((name) =>
@@ -30,19 +38,22 @@ const remove: Turn = async (client, random) => {
   );
   await Promise.all(puts);
   const { revision } = await client.delete({ prefix: `${PREFIX}new/${random.below(10_000)}` });
-  if (random.chance(0.1)) await client.compact(random.between(1, revision));
+  if (random.chance(0.1)) await versions.compact(client, random.between(1, revision));
 };
 
 /**
  * Starts the writes that the workloads are too light for. They make the store flush, merge and collect all the time,
  * without which a cut rarely finds it between two steps. No history records them: the replay of the log checks them.
  */
-export async function startBallast({ load, pauseMs, random: all }: Stage): Promise<void> {
+export async function startBallast(
+  { load, pauseMs, random: all }: Stage,
+  versions: OldVersions,
+): Promise<void> {
   const client = await load.client();
-  for (const turn of [putLarge, putLarge, putNewKeys, remove]) {
+  for (const turn of [putLarge, putLarge, putSmall, putNewKeys, remove]) {
     const random = all.fork();
     load.loop(random, pauseMs, async () => {
-      await turn(client, random).catch((error: unknown) => {
+      await turn(client, random, versions).catch((error: unknown) => {
         if (!(error instanceof RaftKvError)) throw error;
       });
     });

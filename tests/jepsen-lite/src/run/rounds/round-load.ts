@@ -14,6 +14,7 @@ import { set } from "../workloads/set.js";
 import { stream } from "../workloads/stream.js";
 import type { Stage } from "../workloads/workload.js";
 import { startBallast } from "./ballast.js";
+import { OldVersions } from "./old-versions.js";
 
 /** These workloads can be checked again and again, and bear the ballast's compactions. */
 const WORKLOADS = [register, append, bank, set, counter, appender, stream, increment, lease];
@@ -24,6 +25,7 @@ const PAUSE_MS = 2;
 /** The load of one cluster through all its rounds. It begins no operation while it is held, as it is at first. */
 export class RoundLoad extends Load {
   readonly #stage: Stage;
+  readonly #versions = new OldVersions();
   #held: Promise<void> | null = null;
   #release = (): void => undefined;
 
@@ -35,7 +37,7 @@ export class RoundLoad extends Load {
 
   async start(): Promise<void> {
     for (const workload of WORKLOADS) await workload.start(this.#stage);
-    await startBallast(this.#stage);
+    await startBallast(this.#stage, this.#versions);
   }
 
   hold(): void {
@@ -63,6 +65,8 @@ export class RoundLoad extends Load {
     const looks = await Promise.allSettled(finishing.map(async (one) => one.finish?.(this.#stage, client)));
     const wrong = looks.flatMap((look) => (look.status === "rejected" ? [String(look.reason)] : []));
     if (this.failure !== null) wrong.push(String(this.failure));
+    if (this.writes.length === 0) wrong.push("no write was acknowledged, so nothing was tested");
+    wrong.push(...(await this.#versions.check(client)));
     for (const workload of WORKLOADS) {
       const judged = workload.judge(this.historyOf(workload.name));
       // A short round may leave a workload with nothing to judge.

@@ -63,7 +63,7 @@ export const crowded: Fault = {
 };
 
 /**
- * Makes entries slow to apply while the log keeps its speed, as a large deletion does (see patches/lags.ts). Returns the
+ * Makes entries slow to apply while the log keeps its speed, as a large deletion does. Returns the
  * function that ends the fault.
  */
 export function slowDown(scene: Scene, names: readonly string[]): () => void {
