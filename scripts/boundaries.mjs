@@ -9,6 +9,7 @@ import { packageNameOf, packagesIn } from "./package/parts.mjs";
 
 const OURS = /^(?:raft-ts|@raftkv\/)/;
 const SOURCE = /^((?:packages|tests)\/[^/]+)\/src\/(?:([^/]+)\/)?/;
+const CORE = "packages/raft/src/core/";
 const IMPORT = /(?:\bfrom |\bimport[ (])"([^"]+)"/g;
 
 const readJson = (path) => (existsSync(path) ? JSON.parse(readFileSync(path, "utf8")) : {});
@@ -45,13 +46,13 @@ export function importProblems(root, path, lines) {
     return isAllowed ? null : `${to}/ is not below ${folder}/`;
   };
   let isType = false;
+  const nameFault = (specifier) =>
+    path.startsWith(CORE) ? "the Raft core imports no package" : entryFault(manifest, specifier, isType);
   return lines.flatMap((line, index) => {
     // A statement's further lines are indented, except for the last.
     if (/^\w/.test(line)) isType = /^(?:import|export) type /.test(line);
     return [...line.matchAll(IMPORT)].flatMap(([, specifier]) => {
-      const fault = specifier.startsWith(".")
-        ? pathFault(join(path, "..", specifier))
-        : entryFault(manifest, specifier, isType);
+      const fault = specifier.startsWith(".") ? pathFault(join(path, "..", specifier)) : nameFault(specifier);
       return fault === null ? [] : [`${path}:${index + 1} imports ${specifier}, but ${fault}`];
     });
   });

@@ -37,6 +37,14 @@ describe("the layers of the node", () => {
 });
 
 describe("the boundaries between packages", () => {
+  it("let the Raft core import no package, although its log may", () => {
+    const line = 'import { simulator } from "@raftkv/base";';
+    const counts = ["core", "wal"].map(
+      (folder) => importProblems(".", `packages/raft/src/${folder}/a.ts`, [line]).length,
+    );
+    expect(counts).to.deep.equal([1, 0]);
+  });
+
   for (const [folder, text, count] of [
     ["packages/fsm", 'import { a } from "@raftkv/protocol/quotas";', 0],
     ["packages/fsm", 'import type {\n  A,\n} from "@raftkv/protocol/model";', 0],

@@ -4,6 +4,7 @@ import { parseAst } from "rolldown/parseAst";
 import { PER_PROCESS } from "../tests/kit/dist/sim/bundle.js";
 import { workerThreads } from "../tests/kit/dist/sim/modules/others.js";
 import { GLOBALS, PURE, STAND_INS } from "../tests/kit/dist/sim/modules/seams.js";
+import { simulatorFindings } from "./simulator-calls.mjs";
 
 const SIMULATED =
   /^(?:packages\/(?:base|raft|store|fsm|protocol|client|node|etcd)\/src|tests\/sim\/src\/inside|tests\/jepsen-lite\/src\/run\/workloads)\/.*(?<!\.d|\.test)\.ts$|^tests\/jepsen-lite\/src\/run\/load\.ts$/;
@@ -167,9 +168,12 @@ export function seamProblems(path, text) {
       ? globalFindings(node, parent, path.startsWith("packages/"))
       : [];
   };
-  return nodes.flatMap((one) =>
+  const escapes = nodes.flatMap((one) =>
     findingsOf(one)
       .filter(({ name }) => HARMLESS[file]?.includes(name) !== true)
-      .map(({ says }) => `${path}:${text.slice(0, one.node.start).split("\n").length} ${says}`),
+      .map(({ says }) => ({ node: one.node, says })),
+  );
+  return [...escapes, ...(path.startsWith("packages/") ? simulatorFindings(nodes) : [])].map(
+    ({ node, says }) => `${path}:${text.slice(0, node.start).split("\n").length} ${says}`,
   );
 }

@@ -2,6 +2,7 @@ import { existsSync } from "node:fs";
 import { expect } from "chai";
 import { HARMLESS, NOT_SIMULATED, seamProblems } from "./seams.mjs";
 
+const IMPORTED = 'import { simulator, tunable } from "@raftkv/base";';
 const problemsOf = (code, file = "node/src/group/a.ts") => seamProblems(`packages/${file}`, `\n${code}\n`);
 
 describe("the seams of the simulator", () => {
@@ -18,6 +19,7 @@ describe("the seams of the simulator", () => {
     "function a({ fetch }: B, crypto: WeakRef<B>) { let b = fetch(crypto); return { process: b.globalThis }; }",
     'const a = "fetch(process.hrtime())"; // let b = new WeakRef(a);',
     "class A { static readonly B = 1; #fetch() {} }",
+    `${IMPORTED} const A = tunable(9, [1]); const b = () => simulator?.mark("c", A > 1);`,
   ])
     it(`allow ${code}`, () => {
       expect(problemsOf(code)).to.deep.equal([]);
@@ -34,6 +36,9 @@ describe("the seams of the simulator", () => {
     ['import { gzip } from "node:zlib";', "imports gzip from node:zlib"],
     ['import { createRequire } from "node:module";', "imports createRequire from node:module"],
     ["globalThis.setTimeout(() => {}, 1);", "uses globalThis"],
+    [`${IMPORTED} simulator!.mark("a");`, "uses the simulator without ?."],
+    [`${IMPORTED} const a = "b"; simulator?.mark(a);`, "names a mark by an expression"],
+    [`${IMPORTED} const A = tunable(9, [1]); const B = 2 * A;`, "reads the tunable A as the module loads"],
     ["global.Date.now();", "uses global"],
     ["new WeakRef({});", "uses WeakRef"],
     ["new FinalizationRegistry(() => {});", "uses FinalizationRegistry"],

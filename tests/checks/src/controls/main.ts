@@ -45,7 +45,7 @@ async function check({ attempts, only }: Values<typeof OPTIONS>): Promise<boolea
       `${at + 1}/${chosen.length} ${control.name}: ${by === null ? "NOT CAUGHT" : `caught: ${by.slice(0, 160)}`}`,
     );
   }
-  log(`${chosen.length} controls, ${missed} not caught`);
+  log(`${chosen.length - missed} caught, ${missed} not caught`);
   if (missed === 0) rmSync(dir, { recursive: true, force: true });
   else log(`kept: ${dir}`);
   return missed === 0;
@@ -56,7 +56,7 @@ process.exitCode = await runProgram({
   about: `Plants one classic bug after another in the product, and runs the harness that must catch it. Fails if a bug is
 not caught, and exits with 3 if one no longer fits the source.
 
-  ${CONTROLS.map(({ about, name, trial }) => `${trial.harness.padEnd(12)}${name.padEnd(28)}${about}`).join("\n  ")}`,
+  ${CONTROLS.map(({ about, name, trial }) => `${trial.harness.padEnd(12)}${name.padEnd(30)}${about}`).join("\n  ")}`,
   options: OPTIONS,
   run: check,
 });

@@ -34,15 +34,16 @@ function unlessMisfit(finding: string): string {
 
 /** Runs a simulator until a seed fails. That seed must pass without the bug. */
 export function seeds(harness: "core" | "whole", ...options: string[]): Trial {
-  const program = harness === "core" ? "packages/raft/dist-test/sim/main.js" : "tests/sim/dist/main.js";
+  const program =
+    harness === "core" ? ["packages/raft/dist-test/sim/main.js", "--quiet"] : ["tests/sim/dist/main.js"];
   return {
     harness,
     async run({ env, seed }) {
       const range = ["--from", 1 + (seed - 1) * SEEDS[harness], "--seeds", SEEDS[harness], "--bail"];
-      const said = await outputOf([program, ...options, ...range], env);
+      const said = await outputOf([...program, ...options, ...range], env);
       const [, failed, finding = ""] = /^seed (\d+) fails(?: \(.*?\)| at step \d+)?: (.*)$/m.exec(said) ?? [];
       if (failed === undefined) return null;
-      const without = await outputOf([program, ...options, "--from", failed, "--seeds", 1]);
+      const without = await outputOf([...program, ...options, "--from", failed, "--seeds", 1]);
       return without.includes("1 passed, 0 failed") ? `seed ${failed}: ${unlessMisfit(finding)}` : null;
     },
   };

@@ -1,7 +1,9 @@
 // Evaluates a bundle with stand-ins in the place of the outside world.
+import { url as inspectorUrl } from "node:inspector";
 import { SourceMap, createRequire } from "node:module";
 import type { SourceMapPayload } from "node:module";
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import { compileFunction } from "node:vm";
 import type { Simulator, SlowStep, TunableName } from "@raftkv/base";
 import type * as ClientLibrary from "@raftkv/client";
@@ -133,9 +135,15 @@ export function loadProduct<Guest>(
   };
   const scope = { ...GLOBALS, exports, require, __simulator: simulator };
   // The block lets the bundle declare a name that is also one of the parameters.
-  const body = `"use strict"; {${code}\n}`;
+  const body = `"use strict"; {${code}\n}${inspectorUrl() === undefined ? "" : mapLink(map)}`;
   compileFunction(body, Object.keys(scope), { filename: SCRIPT_NAME })(...Object.values(scope));
   return { ...exports, simulator, tunables, locate: (stack) => locate(stack, map) };
+}
+
+/** Returns the comment through which a debugger finds the sources. */
+function mapLink(map: string): string {
+  const rooted = JSON.stringify({ ...(JSON.parse(map) as object), sourceRoot: pathToFileURL(ROOT).href });
+  return `\n//# sourceMappingURL=data:application/json;base64,${Buffer.from(rooted).toString("base64")}`;
 }
 
 function locate(stack: string, map: string): string {
