@@ -157,7 +157,10 @@ function variableFindings(node, parent) {
 /** Returns one line for each place where the file goes round the stand-ins. */
 export function seamProblems(path, text) {
   const file = path.replace(/^packages\//, "");
-  if (!SIMULATED.test(path) || NOT_SIMULATED.some((start) => file.startsWith(start))) return [];
+  const isSimulated = SIMULATED.test(path) && !NOT_SIMULATED.some((start) => file.startsWith(start));
+  const callsSimulator =
+    /^packages\/[^/]+\/src\/.*\.ts$/.test(path) && /\b(?:simulator|tunable)\b/.test(text);
+  if (!isSimulated && !callsSimulator) return [];
   const nodes = [...walk(parseAst(text, { lang: "ts" }, path))];
   // Scopes are ignored, so a name that the file binds anywhere does not count as a global.
   const bound = new Set(nodes.filter(({ role }) => role === "binding").map(({ node }) => node.name));
@@ -168,12 +171,12 @@ export function seamProblems(path, text) {
       ? globalFindings(node, parent, path.startsWith("packages/"))
       : [];
   };
-  const escapes = nodes.flatMap((one) =>
+  const escapes = (isSimulated ? nodes : []).flatMap((one) =>
     findingsOf(one)
       .filter(({ name }) => HARMLESS[file]?.includes(name) !== true)
       .map(({ says }) => ({ node: one.node, says })),
   );
-  return [...escapes, ...(path.startsWith("packages/") ? simulatorFindings(nodes) : [])].map(
+  return [...escapes, ...(callsSimulator ? simulatorFindings(nodes) : [])].map(
     ({ node, says }) => `${path}:${text.slice(0, node.start).split("\n").length} ${says}`,
   );
 }

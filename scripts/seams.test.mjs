@@ -39,6 +39,10 @@ describe("the seams of the simulator", () => {
     [`${IMPORTED} simulator!.mark("a");`, "uses the simulator without ?."],
     [`${IMPORTED} const a = "b"; simulator?.mark(a);`, "names a mark by an expression"],
     [`${IMPORTED} const A = tunable(9, [1]); const B = 2 * A;`, "reads the tunable A as the module loads"],
+    [
+      `${IMPORTED} const A = { b: tunable(9, [1]), c: 2 }; const D = A.b + A.c;`,
+      "reads the tunable A as the module loads",
+    ],
     ["global.Date.now();", "uses global"],
     ["new WeakRef({});", "uses WeakRef"],
     ["new FinalizationRegistry(() => {});", "uses FinalizationRegistry"],

@@ -11,18 +11,30 @@ const hasSmallValues = ({ arguments: given, callee }) =>
 export function simulatorFindings(nodes) {
   const all = (test) => nodes.map(({ node }) => node).filter(test);
   const tunables = all(hasSmallValues);
-  const varying = all((node) => node.type === "VariableDeclarator" && tunables.includes(node.init));
+  // A constant varies, or else one field of it does.
+  const varying = all(({ type }) => type === "VariableDeclarator").flatMap(({ id, init }) =>
+    tunables
+      .filter((call) => init !== null && isWithin(call, init))
+      .map((call) => ({
+        name: id.name,
+        field: all(({ type, value }) => type === "Property" && value === call)[0]?.key.name,
+      })),
+  );
   const later = all((node) => RUNS_LATER.test(node.type) && !node.static);
   return nodes.flatMap(({ node, parent, role }) => {
     const finding = (says) => [{ node, says }];
-    if (isMark(node) && typeof node.arguments[0]?.value !== "string")
-      return finding("names a mark by an expression, so no run would miss it: write a string");
+    if (isMark(node) && node.arguments[0]?.raw?.[0] !== '"')
+      return finding(
+        "names a mark by an expression, so no run would miss it: write a string in double quotes",
+      );
     if (node.type !== "Identifier" || role !== "use") return [];
     if (node.name === "simulator" && parent.optional !== true)
       return finding(
         "uses the simulator without ?., which the shipped bundles would keep: write simulator?.NAME",
       );
-    if (varying.some(({ id }) => id.name === node.name) && !later.some((one) => isWithin(node, one)))
+    const isRead = ({ field, name }) =>
+      name === node.name && (field === undefined || (parent.property?.name ?? field) === field);
+    if (varying.some(isRead) && !later.some((one) => isWithin(node, one)))
       return finding(
         `reads the tunable ${node.name} as the module loads, before a seed has chosen its value`,
       );

@@ -120,3 +120,4 @@ jobs:
       # The first draw is from the day's changes. The second notices tests that have become weaker.
       - run: npm run mutants -- --since "$(git rev-list -1 --before='1 day ago' HEAD)"
       - run: npm run mutants -- --draw 150
+        if: ${{ !cancelled() }}

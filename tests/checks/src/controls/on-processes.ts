@@ -57,8 +57,8 @@ export const ON_PROCESSES: readonly Control[] = [
     ],
     trial: jepsen({
       workload: "register",
-      nemesis: "partition",
-      seconds: 90,
+      nemesis: "stall",
+      seconds: 30,
       caughtBy: byCheck("register"),
     }),
   },
@@ -124,7 +124,10 @@ export const ON_PROCESSES: readonly Control[] = [
     // This seed selects infrequent checkpoints and a large memtable.
     seed: 158,
     patches: DISK_CONTROLS["no-checkpoint"],
-    trial: powerCuts("no-checkpoint", /^the replicas differ|^the log up to|^past: |ended with (?:70|74|76)/),
+    trial: powerCuts(
+      "no-checkpoint",
+      /^the replicas differ|^the log up to|^past: |ended with (?:70|76)|ended with 74: .*\(S3\)/,
+    ),
   },
   {
     name: "fast log time",

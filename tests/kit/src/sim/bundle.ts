@@ -7,7 +7,7 @@ import { plantedModules } from "../harness/planted.js";
 
 const COMPILED = /(\/\.checkout\/released\/[^/]+)?\/((?:packages|tests)\/[^/]+)\/dist\/(.*)\.js$/;
 export const ROOT = fileURLToPath(new URL("../../../..", import.meta.url));
-const MARK = /(?<!\/\/.*)simulator\?\.mark\(\s*"([^"]+)"/g;
+const MARK = /(?<!^\s*\/\/.*)simulator\?\.mark\(\s*"([^"]+)"/gm;
 const OURS = /^(?:\.|\/|raft-ts|@raftkv\/)/;
 /** The variables of these modules belong to a process, so each simulated process gets its own copy of the module. */
 export const PER_PROCESS = [

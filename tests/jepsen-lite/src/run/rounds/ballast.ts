@@ -13,14 +13,12 @@ const TTL_MS = [40, 600] as const;
 type Turn = (client: Client, random: Random, versions: OldVersions) => Promise<unknown>;
 
 const putLarge: Turn = (client, random, versions) =>
-  versions.put(
-    client,
-    `${PREFIX}large/${random.below(OVERWRITTEN_KEYS)}`,
-    "x".repeat(random.between(...LARGE_BYTES)),
-  );
+  versions.put(client, `${PREFIX}large/${random.below(OVERWRITTEN_KEYS)}`, random.between(...LARGE_BYTES));
 
-const putSmall: Turn = (client, random, versions) =>
-  versions.put(client, `${PREFIX}small/${random.below(OVERWRITTEN_KEYS)}`, String(random.below(2 ** 30)));
+const changeSmall: Turn = (client, random, versions) => {
+  const key = `${PREFIX}small/${random.below(OVERWRITTEN_KEYS)}`;
+  return random.chance(0.2) ? versions.delete(client, key) : versions.put(client, key, random.below(300));
+};
 
 const putNewKeys: Turn = (client, random) =>
   Promise.all(
@@ -43,14 +41,14 @@ const remove: Turn = async (client, random, versions) => {
 
 /**
  * Starts the writes that the workloads are too light for. They make the store flush, merge and collect all the time,
- * without which a cut rarely finds it between two steps. No history records them: the replay of the log checks them.
+ * without which a cut rarely finds it between two steps. The replay of the log and `versions` check them.
  */
 export async function startBallast(
   { load, pauseMs, random: all }: Stage,
   versions: OldVersions,
 ): Promise<void> {
   const client = await load.client();
-  for (const turn of [putLarge, putLarge, putSmall, putNewKeys, remove]) {
+  for (const turn of [putLarge, putLarge, changeSmall, putNewKeys, remove]) {
     const random = all.fork();
     load.loop(random, pauseMs, async () => {
       await turn(client, random, versions).catch((error: unknown) => {

@@ -143,7 +143,9 @@ export class Life {
     // Usually wait for some acknowledged writes, so that a slow machine also makes progress before the cut.
     const writes = random.chance(0.8) ? 1 + random.below(this.#options.size.writes) : 0;
     try {
-      const moment = [delay(forMs), this.#acknowledgedMore(writes)];
+      // A cut before the cluster's first acknowledged write would test nothing.
+      const first = this.#nodes.reach("a write is acknowledged", async () => this.acknowledged > 0 || null);
+      const moment = [delay(forMs), first, this.#acknowledgedMore(writes)];
       const [snapshots] = await this.#cluster.unlessBroken(Promise.all([this.#fallBehind(forMs), ...moment]));
       return snapshots;
     } finally {

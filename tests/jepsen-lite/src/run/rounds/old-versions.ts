@@ -1,44 +1,61 @@
 import { RaftKvError } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
+import type { Random } from "@raftkv/kit";
 
-/** The versions next to a cut are those that the return to the checkpoint touches, so the newest are enough. */
-const VERSIONS_MAX = 300;
+/** A check reads the versions next to the cut, and a sample of the others. */
+const READS = { newest: 200, random: 100 };
 
 interface Version {
   readonly key: string;
-  readonly value: string;
   readonly revision: number;
+  /** The size of the value, or null for a deletion. */
+  readonly bytes: number | null;
 }
 
 /** Remembers overwritten versions and reads them back, because the replay of the log compares only live keys (S3, S8). */
 export class OldVersions {
   readonly #versions: Version[] = [];
-  /** The highest revision to which a compaction was asked for, whatever its outcome. */
-  #floor = 0;
+  /** The highest revisions to which a compaction was asked for, and was acknowledged. */
+  readonly #floor = { asked: 0, acknowledged: 0 };
 
-  async put(client: Client, key: string, value: string): Promise<void> {
-    const { revision } = await client.put(key, value);
-    if (this.#versions.push({ key, value, revision }) > VERSIONS_MAX) this.#versions.shift();
+  async put(client: Client, key: string, bytes: number): Promise<void> {
+    const { revision } = await client.put(key, "x".repeat(bytes));
+    this.#versions.push({ key, revision, bytes });
+  }
+
+  async delete(client: Client, key: string): Promise<void> {
+    const { deleted, revision } = await client.delete(key);
+    if (deleted > 0) this.#versions.push({ key, revision, bytes: null });
   }
 
   async compact(client: Client, revision: number): Promise<void> {
-    this.#floor = Math.max(this.#floor, revision);
+    const floor = this.#floor;
+    floor.asked = Math.max(floor.asked, revision);
     await client.compact(revision);
+    floor.acknowledged = Math.max(floor.acknowledged, revision);
   }
 
-  /** Returns a message for each version that is no longer what was acknowledged. */
-  async check(client: Client): Promise<string[]> {
-    const wrong: string[] = [];
-    for (const { key, revision, value } of this.#versions.slice()) {
-      try {
-        const found = await client.get(key, { revision });
-        if (found?.modRevision !== revision || found.text() !== value)
-          wrong.push(`past: ${key} has lost its version of revision ${revision}`);
-      } catch (error) {
-        if (!(error instanceof RaftKvError && error.code === "COMPACTED")) throw error;
-        if (revision >= this.#floor) wrong.push(`past: revision ${revision} is compacted, but nobody asked`);
-      }
+  /** Returns a message for the first version that is no longer what was acknowledged. */
+  async check(client: Client, random: Random): Promise<string[]> {
+    const older = random.shuffled(this.#versions.slice(0, -READS.newest)).slice(0, READS.random);
+    for (const version of [...this.#versions.slice(-READS.newest), ...older]) {
+      const fault = await this.#faultOf(client, version);
+      if (fault !== null) return [`past: ${version.key} at revision ${version.revision} ${fault}`];
     }
-    return wrong;
+    return [];
+  }
+
+  async #faultOf(client: Client, { bytes, key, revision }: Version): Promise<string | null> {
+    const isCompacted = revision < this.#floor.acknowledged;
+    try {
+      const found = await client.get(key, { revision });
+      if (isCompacted) return "can be read, although its compaction was acknowledged";
+      const isKept =
+        found === null ? bytes === null : found.modRevision === revision && found.value.length === bytes;
+      return isKept ? null : "is not what was acknowledged";
+    } catch (error) {
+      if (!(error instanceof RaftKvError)) throw error;
+      return error.code === "COMPACTED" && revision < this.#floor.asked ? null : `fails with ${error.code}`;
+    }
   }
 }

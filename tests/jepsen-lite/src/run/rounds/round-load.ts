@@ -65,14 +65,12 @@ export class RoundLoad extends Load {
     const looks = await Promise.allSettled(finishing.map(async (one) => one.finish?.(this.#stage, client)));
     const wrong = looks.flatMap((look) => (look.status === "rejected" ? [String(look.reason)] : []));
     if (this.failure !== null) wrong.push(String(this.failure));
-    if (this.writes.length === 0) wrong.push("no write was acknowledged, so nothing was tested");
-    wrong.push(...(await this.#versions.check(client)));
     for (const workload of WORKLOADS) {
       const judged = workload.judge(this.historyOf(workload.name));
       // A short round may leave a workload with nothing to judge.
       if (judged.ok === null || markOf(judged) === "BAD")
         wrong.push(`${workload.name}: ${judged.explanation.split("\n")[0]}`);
     }
-    return wrong;
+    return [...wrong, ...(await this.#versions.check(client, this.#stage.random.fork()))];
   }
 }

@@ -57,6 +57,8 @@ describe("three node processes that lose power together (S1, S3, W3, W11)", () =
 
   it("a log that is not synced is noticed (--control no-fsync) @long", async () => {
     const all = await reports(CONTROL_ROUNDS, "nosync", "no-fsync");
-    expect(all.flatMap(({ wrong }) => wrong)).not.to.have.length(0);
+    expect(all.flatMap(({ wrong }) => wrong).join("\n")).to.match(
+      /^(?:past|set|counter|register): |ended with 76/m,
+    );
   });
 });

@@ -1,6 +1,7 @@
 import { compare, put } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { judge } from "../../check/judge.js";
+import { directReader } from "./direct-reader.js";
 import { lookAtAll, ofOneNode } from "./workload.js";
 import type { Stage, Workload } from "./workload.js";
 
@@ -10,7 +11,7 @@ const OPERATIONS_OF_KEY = 150;
 const VALUES = 6;
 const PROCESSES = 6;
 
-/** Reads, writes and compare-and-sets a few keys. One additional reader is pinned to each node. */
+/** Reads, writes and compare-and-sets a few keys. Each node also has two readers of its own. */
 export const register: Workload = {
   name: "register",
   about: "reads, writes and compare-and-sets per key: linearizable",
@@ -24,6 +25,7 @@ export const register: Workload = {
     }
     // Followers also serve linearizable reads, using a read index from the leader (R18).
     for (const at of load.endpoints.keys()) process(stage, keys, ofOneNode(load, at), 1);
+    for (const at of load.endpoints.keys()) readDirectly(stage, keys, at);
   },
   finish({ load }, client) {
     const keys = load.historyOf("register").map(({ key }) => key);
@@ -79,6 +81,17 @@ function process(
         .then(put(key, String(value)))
         .commit();
       return { swapped: succeeded };
+    });
+  });
+}
+
+function readDirectly({ load, pauseMs, random: all }: Stage, keys: Keys, at: number): void {
+  const [random, own, read] = [all.fork(), load.newProcess(), directReader(load, at)];
+  load.loop(random, pauseMs, async () => {
+    const key = keys.next(random.below(KEYS_AT_ONCE));
+    await load.ask("register", own, { op: "read", key }, async () => {
+      const text = await read(key);
+      return { value: text === null ? null : Number(text) };
     });
   });
 }
