@@ -135,12 +135,12 @@ describe("certificates of one to three tiers (C9)", () => {
 
   for (const [what, flaw] of Object.entries(FLAWS))
     for (const tiers of [1, 2, 3])
-      it(`are judged as before, with ${tiers} below ${what}${tiers < 3 || flaw.to ? " @long" : ""}`, async () => {
+      it(`are judged as before, with ${tiers} below ${what}${tiers !== 2 || flaw.to ? " @long" : ""}`, async () => {
         const parties = await partiesOf(tiers, flaw);
         const reference = await releasedBuild(LAST_RELEASE);
         const seen: string[] = [];
         for (const [at, node] of parties.entries()) {
-          // The short form gives each node a third of the clients.
+          // The short form gives each node half of the clients.
           const clients = parties.filter(
             ({ hasRoot }, other) => hasRoot === node.hasRoot && (at + other) % byTier(tiers, 1) === 0,
           );
