@@ -17,7 +17,7 @@ const RETRY_MS = { gone: 1_000, busy: 5_000 };
  * the call's duration, and by at most `pauseMsMax`.
  */
 const PLAIN = { factor: 4, pauseMsMax: 3_000 };
-const COSTLY = { factor: 50, pauseMsMax: 60_000 };
+const COSTLY = { factor: 50, pauseMsMax: 20_000 };
 
 export class CallError extends Error {
   readonly code: string;
