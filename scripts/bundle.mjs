@@ -48,12 +48,21 @@ const SERVER_URLS = keepModuleUrls(
   (id) => `new URL(${JSON.stringify(fromServerBundle(id))}, import.meta.url).href`,
 );
 
-/** Lets the bundler drop the calls for the simulator. The two words are equally long, so the source maps stay valid. */
+/** Matches `tunable(real, [small], name)` in three parts, of which the second is the real value. */
+const TUNABLE = /\b(tunable)(\([^,()]+)(,\s*\[[^\]]*\][^)]*)/g;
+const blank = (text) => text.replaceAll(/\S/g, " ");
+
+/** Leaves only what the real product does, so that the bundler drops the rest. No position moves, so the maps stay valid. */
 const withoutSimulator = {
   name: "without-simulator",
   transform: {
-    filter: { id: OUR_MODULE, code: "simulator?." },
-    handler: (code) => ({ code: code.replaceAll("simulator?.", "undefined?."), map: null }),
+    filter: { id: OUR_MODULE, code: /simulator\?\.|tunable\(/ },
+    handler: (code) => ({
+      code: code
+        .replaceAll("simulator?.", "undefined?.")
+        .replaceAll(TUNABLE, (_, name, real, rest) => blank(name) + real + blank(rest)),
+      map: null,
+    }),
   },
 };
 

@@ -11,7 +11,9 @@ describe("the shipped bundles", () => {
       const folder = join(ROOT, "packages", name, "dist/bundle");
       const files = readdirSync(folder).filter((file) => file.endsWith("js"));
       const code = files.map((file) => readFileSync(join(folder, file), "utf8")).join("\n");
-      const found = ["simulator", ...marks.map((mark) => `"${mark}"`)].filter((text) => code.includes(text));
+      const found = ["simulator", "tunable(", ...marks.map((mark) => `"${mark}"`)].filter((text) =>
+        code.includes(text),
+      );
       expect([files.length > 0, found], name).to.deep.equal([true, []]);
     }
   });
