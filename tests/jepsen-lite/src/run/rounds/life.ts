@@ -1,7 +1,7 @@
 import { rmSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { RaftKvError } from "@raftkv/client";
-import { metricOf } from "@raftkv/kit";
+import { metricOf, until } from "@raftkv/kit";
 import type { Random } from "@raftkv/kit";
 import { NodeFailure } from "@raftkv/kit/cluster";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
@@ -144,7 +144,7 @@ export class Life {
     const writes = random.chance(0.8) ? 1 + random.below(this.#options.size.writes) : 0;
     try {
       // A cut before the cluster's first acknowledged write would test nothing.
-      const first = this.#nodes.reach("a write is acknowledged", async () => this.acknowledged > 0 || null);
+      const first = until("a write is acknowledged", () => this.acknowledged > 0);
       const moment = [delay(forMs), first, this.#acknowledgedMore(writes)];
       const [snapshots] = await this.#cluster.unlessBroken(Promise.all([this.#fallBehind(forMs), ...moment]));
       return snapshots;
