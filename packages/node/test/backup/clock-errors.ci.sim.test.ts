@@ -11,6 +11,7 @@ const HOUR_MS = 3_600_000;
 /** The true times are this far from every write, because the cluster's time has a tolerance of a second. */
 const MARGIN_MS = 1_200;
 const SETTINGS = { ...SHORT_PERIODS, backupEveryMs: 500, backupKeepMs: "300d" };
+const EAGER_SNAPSHOTS = { constants: { "log between a backup's snapshots": 1 } };
 
 interface Written {
   readonly value: string;
@@ -119,6 +120,24 @@ describe("a time in a cluster whose clocks were wrong (F20, B8)", () => {
       await setClocks(25 * HOUR_MS);
       await pause(75_000);
       expect((await cluster.backup.latest()).snapshots[0]?.name).to.equal(first?.name);
+    }));
+
+  it("dates no routine snapshot by a leader's clock that no majority confirms (B7)", () =>
+    simulate({ settings: SETTINGS, tuning: EAGER_SNAPSHOTS }, async (cluster, { name: leader }) => {
+      const client = await cluster.connect();
+      const newest = async () => (await cluster.backup.latest()).snapshots.at(-1)?.name;
+      await backedUp(cluster);
+      const [away = ""] = cluster.others(leader);
+      cluster.kill(away);
+      cluster.machine(leader).wallErrorMs = -HOUR_MS;
+      await pause(15_000);
+      const before = await newest();
+      await client.put("key", "x".repeat(100_000));
+      await backedUp(cluster);
+      await pause(15_000);
+      expect(await newest()).to.equal(before);
+      await cluster.start(away);
+      await until("the snapshot follows", async () => (await newest()) !== before, SLOWLY);
     }));
 });
 
