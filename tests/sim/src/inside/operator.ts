@@ -116,10 +116,14 @@ export class Operator {
     cluster.wipe(name);
     cluster.configure(name, { init: false, join: true });
     this.lost = null;
-    await this.#insist(
-      `${name} is replaced`,
-      async ({ members }) => (await members.replace(name)).length > 0,
-    );
+    // Another fault may start the empty node early. Repeating a replacement whose answer was lost would remove it again.
+    let lostId: string | null | undefined;
+    await this.#insist(`${name} is replaced`, async ({ members }) => {
+      const listedId = (await members.list()).find((member) => member.name === name)?.serverId;
+      lostId ??= listedId;
+      if (listedId === lostId) await members.replace(name);
+      return true;
+    });
     this.revive(name);
     await this.#awaitVote(name);
   }

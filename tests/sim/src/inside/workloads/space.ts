@@ -12,6 +12,8 @@ const KIB = 1024;
 /** Each node keeps 1,024 KiB in reserve. */
 const SIZES_KIB = [2_048, 2_100, 2_300, 2_800, 3_500];
 const PREFIX = "space/";
+/** One disk is far smaller than the others. After a compaction, these keys fit on it only in the place of its store (W15). */
+const OUTGROWN = { keys: 64, valueKib: 16, smallKib: 3_000, othersKib: 9_000 };
 const WRITERS = 3;
 const REMEDY = { limitMs: 120_000, everyMs: 1_000 };
 /** By this time the faults are long over, and a lost member has been replaced if that is possible. */
@@ -34,10 +36,12 @@ export const space: Workload = {
       }));
     });
     tendLosses(stage).catch((error: unknown) => cluster.world.fail(error));
+    const outgrown = random.chance(0.3) ? random.pick(cluster.names) : null;
     const rounds = async (): Promise<void> => {
       do {
-        await fill(stage, client);
+        await fill(stage, client, outgrown);
         await pause(random.below(3_000));
+        if (outgrown !== null) await compact(client).then(() => pause(random.below(30_000)), ignoreRefusal);
         await until("deleting and compacting makes the cluster writable", () => remedy(client), REMEDY);
       } while (!load.isEnding);
     };
@@ -77,14 +81,21 @@ async function tendLosses({ cluster, isDamaged }: Stage): Promise<void> {
   }
 }
 
-/** Writes either new keys or the history of a few, until a write is refused for lack of space. */
-async function fill({ cluster, load, random }: Stage, client: Client): Promise<void> {
-  for (const { disk } of cluster.machines.values()) {
+/** Writes either new keys or the history of a few, until a write is refused for lack of space. `outgrown` names the member with the small disk, if there is one. */
+async function fill(
+  { cluster, load, random }: Stage,
+  client: Client,
+  outgrown: string | null,
+): Promise<void> {
+  for (const { disk, name } of cluster.machines.values()) {
     if (DISK_SIZES.has(disk)) continue;
-    disk.capacityBytes = disk.root.size + random.pick(SIZES_KIB) * KIB;
+    const unequalKib = name === outgrown ? OUTGROWN.smallKib : OUTGROWN.othersKib;
+    disk.capacityBytes = disk.root.size + (outgrown === null ? random.pick(SIZES_KIB) : unequalKib) * KIB;
     DISK_SIZES.set(disk, disk.capacityBytes);
   }
-  const [keys, value] = [random.pick([3, 1_000]), "v".repeat(random.pick([8, 16]) * KIB)];
+  const { keys, valueKib } =
+    outgrown === null ? { keys: random.pick([3, 1_000]), valueKib: random.pick([8, 16]) } : OUTGROWN;
+  const value = "v".repeat(valueKib * KIB);
   const write = async (): Promise<void> => {
     while (!load.isEnding) {
       try {
@@ -99,16 +110,25 @@ async function fill({ cluster, load, random }: Stage, client: Client): Promise<v
   await Promise.all(Array.from({ length: WRITERS }, write));
 }
 
+const BRIEFLY = { timeoutMs: 3_000 };
+
+function ignoreRefusal(error: unknown): void {
+  if (!(error instanceof RaftKvError)) throw error;
+}
+
+async function compact(client: Client): Promise<void> {
+  const { revision } = await client.getRange({ prefix: NAME }, { limit: 1, keysOnly: true });
+  await client.compact(revision, BRIEFLY).catch((error: RaftKvError) => {
+    if (error.code !== "COMPACTED") throw error;
+  });
+}
+
 async function remedy(client: Client): Promise<boolean> {
-  const options = { timeoutMs: 3_000 };
-  const isDeleted = await client.delete({ prefix: PREFIX }, options).then(
+  const isDeleted = await client.delete({ prefix: PREFIX }, BRIEFLY).then(
     () => true,
     () => false,
   );
-  const { revision } = await client.getRange({ prefix: NAME }, { limit: 1, keysOnly: true });
-  await client.compact(revision, options).catch((error: RaftKvError) => {
-    if (error.code !== "COMPACTED") throw error;
-  });
-  await client.put(NAME, "writable", options);
+  await compact(client);
+  await client.put(NAME, "writable", BRIEFLY);
   return isDeleted;
 }
