@@ -49,7 +49,8 @@ const TRANSFER_OPTIONS = new OptionNames<TransferOptions>(
 
 /**
  * Manages the cluster's members and leadership. Every method is safe to retry after an unknown outcome, because
- * requesting a change that is already in effect succeeds. Membership changes resolve with the updated member list.
+ * requesting a change that is already in effect succeeds. Only `replace` would also replace the new server, if that has
+ * joined and is down again. Membership changes resolve with the updated member list.
  */
 export class Members {
   readonly #submit: (call: Call, options: RequestOptions) => Promise<unknown>;

@@ -122,22 +122,22 @@ describe("a time in a cluster whose clocks were wrong (F20, B8)", () => {
       expect((await cluster.backup.latest()).snapshots[0]?.name).to.equal(first?.name);
     }));
 
-  it("dates no routine snapshot by a leader's clock that no majority confirms (B7)", () =>
+  it("dates no routine snapshot by a new leader's clock that no majority confirms (B7)", () =>
     simulate({ settings: SETTINGS, tuning: EAGER_SNAPSHOTS }, async (cluster, { name: leader }) => {
-      const client = await cluster.connect();
-      const newest = async () => (await cluster.backup.latest()).snapshots.at(-1)?.name;
+      const newest = async () => (await cluster.backup.latest()).snapshots.at(-1);
       await backedUp(cluster);
-      const [away = ""] = cluster.others(leader);
-      cluster.kill(away);
-      cluster.machine(leader).wallErrorMs = -HOUR_MS;
-      await pause(15_000);
       const before = await newest();
-      await client.put("key", "x".repeat(100_000));
-      await backedUp(cluster);
+      const [away = "", slow = ""] = cluster.others(leader);
+      for (const name of cluster.names) cluster.kill(name);
+      await pause(10 * 60_000);
+      cluster.machine(slow).wallErrorMs = -5 * 60_000;
+      const trueMs = cluster.driver.machine.wallMs(cluster.world.nowMs);
+      await cluster.start(leader, slow);
+      await (await cluster.connect()).put("key", "x".repeat(100_000));
       await pause(15_000);
-      expect(await newest()).to.equal(before);
       await cluster.start(away);
-      await until("the snapshot follows", async () => (await newest()) !== before, SLOWLY);
+      await until("a snapshot follows", async () => (await newest())?.id !== before?.id, SLOWLY);
+      expect((await newest())?.timeMs).to.be.above(trueMs);
     }));
 });
 

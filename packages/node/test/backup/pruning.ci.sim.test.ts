@@ -1,4 +1,5 @@
 import type { Client } from "@raftkv/client";
+import { until } from "@raftkv/kit";
 import { simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -14,6 +15,7 @@ const DAY_MS = 86_400_000;
 /** The leader takes a snapshot once in this period, and prunes twice. */
 const KEEP_MS = 12_000;
 const OPTIONS = { settings: { ...SHORT_PERIODS, backupKeepMs: KEEP_MS } };
+const EAGER = { ...OPTIONS, tuning: { constants: { "log between a backup's snapshots": 90_000 } } };
 
 /** Writes until the location has its second snapshot. The first one is then needed for another retention period. */
 async function untilSecondSnapshot(
@@ -25,6 +27,14 @@ async function untilSecondSnapshot(
     if (first !== undefined && second !== undefined) return { client, first, second };
     await writeFor(cluster, client, 100, 100);
   }
+}
+
+/** Pruning always keeps two snapshots, so only with a third does its age alone protect the first. Needs `EAGER`. */
+async function untilThirdSnapshot(cluster: SimulatedCluster): Promise<{ client: Client; first: string }> {
+  const { client, first } = await untilSecondSnapshot(cluster);
+  await client.put("large", "x".repeat(100_000));
+  await until("the third snapshot is stored", () => cluster.backup.bucket.names("/snapshots/").length > 2);
+  return { client, first };
 }
 
 describe("pruning a backup (B7)", () => {
@@ -47,15 +57,14 @@ describe("pruning a backup (B7)", () => {
     }));
 
   it("deletes nothing early while all clocks disagree, or while the leader's alone is weeks ahead", () =>
-    simulate(OPTIONS, async (cluster) => {
+    simulate(EAGER, async (cluster) => {
       const { bucket } = cluster.backup;
-      const { client, first } = await untilSecondSnapshot(cluster);
+      const { client, first } = await untilThirdSnapshot(cluster);
       const [next = ""] = cluster.others((await cluster.leader()).name);
       for (const [at, machine] of [...cluster.machines.values()].entries())
         machine.wallErrorMs = (at + 1) * 30 * DAY_MS;
       await client.members.transferLeadership({ to: next });
       await writeFor(cluster, client, KEEP_MS / 3);
-      // Pruning always keeps two snapshots. The wrong clock has caused a third, so only its age now protects the first.
       expect(bucket.names("/snapshots/")).to.have.length.above(2).and.include(first);
       for (const name of cluster.others(next)) cluster.machine(name).wallErrorMs = 0;
       await writeFor(cluster, client, KEEP_MS / 3);
@@ -66,8 +75,8 @@ describe("pruning a backup (B7)", () => {
     }));
 
   it("deletes nothing for as long as all clocks disagree", () =>
-    simulate(OPTIONS, async (cluster) => {
-      const { client, first } = await untilSecondSnapshot(cluster);
+    simulate(EAGER, async (cluster) => {
+      const { client, first } = await untilThirdSnapshot(cluster);
       for (const [at, machine] of [...cluster.machines.values()].entries())
         machine.wallErrorMs = (at + 1) * 30 * DAY_MS;
       await client.members.transferLeadership();

@@ -159,10 +159,9 @@ export class Shipper {
     if (snapshot.index < Math.max(this.#damagedIndex, soundIndex)) return "one of its objects is damaged";
     if (snapshot.version !== VERSION) return `version ${snapshot.version} took the last one`;
     // Pruning trusts a snapshot's date, and one that is too early would shorten the retention. The log suffices meanwhile (B7).
-    const agreedMs = group.time.agreedMs();
-    if (agreedMs === null) return null;
+    if (!group.time.hasAgreed) return null;
     if (logBytes > Math.max(snapshot.bytes, SNAPSHOT_AFTER_BYTES)) return "much was written since the last";
-    const isOld = Math.abs(agreedMs - snapshot.timeMs) >= Math.min(SNAPSHOT_EVERY_MS, keepMs);
+    const isOld = Math.abs(group.time.nowMs() - snapshot.timeMs) >= Math.min(SNAPSHOT_EVERY_MS, keepMs);
     return isOld && group.appliedIndex > snapshot.index ? "the last one is old" : null;
   }
 

@@ -76,6 +76,11 @@ export class ClusterClock {
     return this.#isSettled && !this.#hasJumped();
   }
 
+  /** Whether a time has been agreed in this term, from which `nowMs` then counts. */
+  get hasAgreed(): boolean {
+    return this.#lastAgreedOffsetMs !== null;
+  }
+
   /** A message naming the members whose clocks are off, or null if there are none. */
   get alarm(): string | null {
     return this.#alarm;

@@ -49,6 +49,11 @@ export class LeaderCalendar {
     return this.#options.machine()?.calendar.isHeld === true;
   }
 
+  /** Whether `nowMs` rests on a time that a majority has agreed on in this term. Otherwise it may be too early. */
+  get hasAgreed(): boolean {
+    return this.#clock?.hasAgreed === true;
+  }
+
   /** Returns the time to use for deleting data by age, or null while no majority agrees on the time. */
   agreedMs(): number | null {
     return (this.#clock?.agreedOffsetMs ?? null) === null ? null : this.nowMs();

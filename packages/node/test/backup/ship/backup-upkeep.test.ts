@@ -61,7 +61,11 @@ describe("Backup", () => {
       appliedIndex: 5,
       restorableCommands: 0,
       status: { commitIndex: 9, base: { index: 0 } },
-      time: { nowMs: () => START_MS + clock.nowMs, agreedMs: (): number | null => START_MS + clock.nowMs },
+      time: {
+        hasAgreed: true,
+        nowMs: () => START_MS + clock.nowMs,
+        agreedMs: (): number | null => START_MS + clock.nowMs,
+      },
       readByMajority: (read: { granted(): void; refused(): void }) => read.granted(),
     };
     const store = { applied: { index: 5 }, revision: 5 };

@@ -28,7 +28,7 @@ describe("Backup", () => {
       appliedIndex: 5,
       restorableCommands: 0,
       status: { commitIndex: 9, base: { index: 0 } },
-      time: { nowMs: () => 0, agreedMs: () => 0 },
+      time: { nowMs: () => 0, hasAgreed: true },
       readByMajority: (read: { granted(): void }) => read.granted(),
     };
     const store = { applied: { index: 5 }, revision: 5 };

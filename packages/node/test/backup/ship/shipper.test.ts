@@ -30,7 +30,7 @@ function leader({ base = 3 } = {}) {
     leads: true,
     appliedIndex: 10,
     status: { commitIndex: 11, base: { index: base } },
-    time: { nowMs: () => DAY_MS, agreedMs: () => DAY_MS },
+    time: { nowMs: () => DAY_MS, hasAgreed: true },
     readByMajority: (read: { granted(): void; refused(): void }) => read.granted(),
   };
   const machine = { calendar: { originMs: 100 }, logTimeMs: 0, settings: { leaseBase: 0 } };

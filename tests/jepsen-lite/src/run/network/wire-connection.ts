@@ -36,17 +36,22 @@ export class WireConnection {
     });
   }
 
-  /** Resolves with null if the node is unreachable or rejects the hello. */
+  /** Resolves with null if the node is unreachable, stays silent or rejects the hello. */
   static open(endpoint: string, silenceMs = SILENCE_MS_MAX): Promise<WireConnection | null> {
     const socket = new WebSocket(`ws://${endpoint}${CLIENT_PATH}`, { perMessageDeflate: false });
     return new Promise((resolve) => {
       socket.on("error", () => undefined);
-      socket.once("close", () => resolve(null));
+      const timer = setTimeout(() => socket.terminate(), silenceMs);
+      socket.once("close", () => {
+        clearTimeout(timer);
+        resolve(null);
+      });
       socket.once("open", () => {
         const versions = { versionMin: PROTOCOL_VERSION_MIN, versionMax: PROTOCOL_VERSION_MAX };
         socket.send(encodeHello({ ...versions, clusterId: null, clientName: "power-loss" }));
       });
       socket.once("message", (data) => {
+        clearTimeout(timer);
         if (decodeHelloAnswer(data as Buffer).accepted) resolve(new WireConnection(socket, silenceMs));
         else socket.terminate();
       });

@@ -144,7 +144,9 @@ export class Life {
     const writes = random.chance(0.8) ? 1 + random.below(this.#options.size.writes) : 0;
     try {
       // A cut before the cluster's first acknowledged write would test nothing.
-      const first = until("a write is acknowledged", () => this.acknowledged > 0);
+      const first = until("a write is acknowledged", () => this.acknowledged > 0).catch((error: Error) => {
+        throw new NodeFailure(error.message);
+      });
       const moment = [delay(forMs), first, this.#acknowledgedMore(writes)];
       const [snapshots] = await this.#cluster.unlessBroken(Promise.all([this.#fallBehind(forMs), ...moment]));
       return snapshots;

@@ -51,10 +51,12 @@ export class OldVersions {
       const found = await client.get(key, { revision });
       if (isCompacted) return "can be read, although its compaction was acknowledged";
       const isKept =
-        found === null ? bytes === null : found.modRevision === revision && found.value.length === bytes;
+        found === null
+          ? bytes === null
+          : found.modRevision === revision && found.text() === "x".repeat(bytes ?? 0);
       return isKept ? null : "is not what was acknowledged";
     } catch (error) {
-      if (!(error instanceof RaftKvError)) throw error;
+      if (!(error instanceof RaftKvError) || error.retryable) throw error;
       return error.code === "COMPACTED" && revision < this.#floor.asked ? null : `fails with ${error.code}`;
     }
   }

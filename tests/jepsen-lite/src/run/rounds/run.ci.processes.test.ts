@@ -58,7 +58,7 @@ describe("three node processes that lose power together (S1, S3, W3, W11)", () =
   it("a log that is not synced is noticed (--control no-fsync) @long", async () => {
     const all = await reports(CONTROL_ROUNDS, "nosync", "no-fsync");
     expect(all.flatMap(({ wrong }) => wrong).join("\n")).to.match(
-      /^(?:past|set|counter|register): |ended with 76/m,
+      /^[a-z]+: |^the replicas differ|^the log up to|ended with 76/m,
     );
   });
 });

@@ -36,7 +36,9 @@ export const space: Workload = {
       }));
     });
     tendLosses(stage).catch((error: unknown) => cluster.world.fail(error));
-    const outgrown = random.chance(0.3) ? random.pick(cluster.names) : null;
+    const outgrown = random.chance(0.5)
+      ? random.pick(cluster.names.filter((name) => cluster.settings.get(name)?.witness !== true))
+      : null;
     const rounds = async (): Promise<void> => {
       do {
         await fill(stage, client, outgrown);
