@@ -123,7 +123,7 @@ export class Link {
         this.#noteAnswer();
         return answer;
       } catch (error) {
-        if (!isTransient(error) || this.#closed.signal.aborted) {
+        if (!this.#mayRetry(error) || this.#closed.signal.aborted) {
           this.refusal = error;
           this.#waitingSinceMs = null;
           throw error;
@@ -139,6 +139,11 @@ export class Link {
         await delay(RETRY_MS);
       }
     }
+  }
+
+  /** A write that was admitted just before its password changed is refused as if it had no token. */
+  #mayRetry(error: unknown): error is StatusError {
+    return isTransient(error) || (this.hasToken && isEtcdError(error, "user name is empty"));
   }
 
   /** Aborts the calls in progress and switches to the next member. */
