@@ -19,6 +19,8 @@ export class Flusher {
   #lastTask: Promise<unknown> = Promise.resolve();
   /** The flush in progress that `start` began, if any. */
   #earlyFlush: Promise<void> | null = null;
+  /** A failed flush may leave its memtable immutable, so the flushes that are queued behind it fail in the same way. */
+  #failure: Error | null = null;
 
   constructor(source: FlusherSource) {
     this.#source = source;
@@ -72,6 +74,7 @@ export class Flusher {
    * current pack, a record of several changes that must not span a checkpoint (S3).
    */
   async #flush<Result>(begin: () => Promise<Result> | null): Promise<Result | null> {
+    if (this.#failure !== null) throw this.#failure;
     const { queue } = this.#source;
     simulator?.mark("a checkpoint waits for the end of an entry", queue.isOpen);
     // Wait while an entry is only partly queued, because a flush or checkpoint must not see half an entry (S5).
@@ -90,9 +93,9 @@ export class Flusher {
       if (callerOutcome.status === "rejected") throw callerOutcome.reason;
       return callerOutcome.value;
     } catch (error) {
-      const failure = asError(error);
-      this.#source.onFailure(failure);
-      throw failure;
+      this.#failure = asError(error);
+      this.#source.onFailure(this.#failure);
+      throw this.#failure;
     }
   }
 }

@@ -250,6 +250,40 @@ describe("Store.checkpoint", () => {
     await expectRestartAt(50);
   });
 
+  it("S9: a write that waits behind a failed flush reports that failure, so that the node can heal", async () => {
+    const { fileSystem, openDatabase } = new FailingDisk();
+    const [flushBegun, flushMayEnd] = [gate(), gate()];
+    const addLatest = async (): Promise<never> => {
+      flushBegun.open();
+      await flushMayEnd.promise;
+      throw new Error("a table cannot be read");
+    };
+    const failing = {
+      fileSystem,
+      openDatabase: async (...given: Parameters<typeof openDatabase>) =>
+        Object.assign(await openDatabase(...given), { addLatest }),
+    };
+    const own = await openWithGroup(
+      await makeDirectory(),
+      { memtableBytesMax: 4_096, onFailure() {} },
+      failing,
+    );
+    const write = (index: number, bytes: number): Promise<void> => {
+      const batch = own.beginBatch();
+      batch.beginEntry(index, 1);
+      batch.put(Buffer.from(`key${index}`), Buffer.alloc(bytes), 0);
+      return own.applyMutationsRaft(batch);
+    };
+    await write(1, 1);
+    const made = own.checkpoint(durableNow).catch(String);
+    await flushBegun.promise;
+    const written = write(2, 100_000).catch(String);
+    await whenWritten(own);
+    flushMayEnd.open();
+    for (const outcome of [await made, await written]) expect(outcome).to.include("a table cannot be read");
+    await own.close();
+  });
+
   it("S9: rejects if a concurrent write fails, and the store can still be closed", async () => {
     const failing = new FailingDisk();
     // The checkpoint is held in a sync of a directory while the write fails.
