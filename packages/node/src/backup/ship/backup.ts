@@ -178,8 +178,9 @@ export class Backup {
     const view = shipper === null || isDeposed ? null : this.#view;
     this.recorder.tick(nowMs, view);
     if (group.leads && (view === null || this.#isOutdated)) return;
-    // A loss is recorded before a new snapshot hides it. Otherwise, snapshots come first.
-    if (view?.hasSnapshots === false) this.#inspect(nowMs, view);
+    // A loss is recorded before a new snapshot hides it, and a failed check is repeated even if snapshots follow each
+    // other without a pause. Otherwise, snapshots come first.
+    if (view?.hasSnapshots === false || this.inspector.task.failure !== null) this.#inspect(nowMs, view);
     const maySnapshot = this.#snapshotTask.isFree(nowMs) && this.inspector.task.running === null;
     if (shipper !== null && view !== null && maySnapshot && !this.#waitsForLog)
       this.#tendSnapshots(shipper, view, nowMs);
