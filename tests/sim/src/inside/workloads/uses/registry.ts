@@ -92,10 +92,16 @@ async function act({ ledger }: Stage, client: Client, instance: Instance, random
     instance.isHealthy = random.chance(0.6);
   } else {
     const [value, { index }] = [`value ${random.below(1e9)}`, ledger.last];
+    const earlier = instance.value;
     instance.value = value;
     const options = { ttlSeconds: TTL_MS / 1000, health: () => instance.isHealthy };
     if (registration === null) instance.registration = await client.register(key, value, options);
-    else await registration.update(value);
+    else
+      await registration.update(value).catch((error: unknown) => {
+        // A refused update leaves the earlier value in force.
+        instance.value = earlier;
+        throw error;
+      });
     const wasStored = ledger.steps
       .slice(index)
       .some(({ keys }) => Buffer.from(keys.get(Buffer.from(key))?.value ?? []).toString() === value);
