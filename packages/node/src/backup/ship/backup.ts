@@ -150,7 +150,9 @@ export class Backup {
     const shipper = this.#shipper;
     if (shipper === null || shipper.lackingLooks >= LACK.looksMax || !shipper.lacksLogFor(this.#view))
       return false;
-    return this.#snapshotTask.running === null && this.#host.mayShipFrom(this.endIndex);
+    // The others drop their log once the predecessor's last object has arrived, which only the next listing shows.
+    const mayBeOutdated = shipper.lackingLooks < LACK.looksMin;
+    return this.#snapshotTask.running === null && (mayBeOutdated || this.#host.mayShipFrom(this.endIndex));
   }
 
   /** Returns how far the log may be compacted, given that it could otherwise go up to `wantedIndex` (B2, B4). */
