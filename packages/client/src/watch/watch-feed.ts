@@ -24,6 +24,8 @@ export class WatchFeed {
   readonly #queuedBytesMax: number;
   /** The next revision to request from a node, or 0 to start after the current revision. */
   nextRevision: number;
+  /** Where the watch has begun, if its events came before any reply to its registration. That reply may be lost. */
+  #startRevision: number | null = null;
   #queue: { readonly events: Transaction; readonly bytes: number }[] = [];
   #queuedBytes = 0;
   /** The revision that the consumer is partway through, or 0. */
@@ -74,9 +76,13 @@ export class WatchFeed {
     this.#incompleteEvents = [];
   }
 
-  /** @param revision the store revision at which the node registered the watch. */
-  registered(revision: number): void {
+  /**
+   * Returns the revision at which the watch has started.
+   * @param revision the store revision at which the node registered the watch.
+   */
+  registered(revision: number): number {
     if (this.nextRevision === 0) this.nextRevision = revision + 1;
+    return this.#startRevision ?? revision;
   }
 
   add(batch: Pick<EventBatch, "moreOfRevision" | "revision" | "transactions">): void {
@@ -93,6 +99,7 @@ export class WatchFeed {
     }
     if (batch.moreOfRevision) return;
     this.#completeTransaction();
+    if (this.nextRevision === 0) this.#startRevision = batch.revision;
     this.nextRevision = Math.max(this.nextRevision, batch.revision + 1);
   }
 
@@ -137,6 +144,7 @@ export class WatchFeed {
     const allEvents = this.#incompleteEvents;
     if (allEvents.length === 0) return;
     this.#incompleteEvents = [];
+    if (this.nextRevision === 0) this.#startRevision = revisionOf(allEvents) - 1;
     this.nextRevision = revisionOf(allEvents) + 1;
     const events =
       this.query.skipsStreams === true ? allEvents.filter(({ key }) => !isChunkKey(key)) : allEvents;

@@ -160,8 +160,7 @@ export class WatchSet implements WatchRegistry {
     watch.hasStarted = true;
     watch.refusal = null;
     watch.outageWarning.passed();
-    feed.registered(registered.revision);
-    watch.owner.registered(registered.revision);
+    watch.owner.registered(feed.registered(registered.revision));
   }
 
   /** Moves the watches of a lost or superseded connection to another node. */

@@ -12,9 +12,9 @@ const transaction = (revision: number, ...keys: string[]) =>
   keys.map((key) => ({ kind: "delete" as const, revision, key, kv: null, previous: null }));
 type Transaction = ReturnType<typeof transaction>;
 
-function setUp({ skipsStreams = false, queuedBytesMax = Infinity } = {}) {
+function setUp({ skipsStreams = false, queuedBytesMax = Infinity, fromRevision = FROM_REVISION } = {}) {
   const naming = { asText: true, prefixBytes: 0 };
-  const options = { naming, fromRevision: FROM_REVISION, queuedBytesMax };
+  const options = { naming, fromRevision, queuedBytesMax };
   const feed = new WatchFeed({ ...WATCH_OF_ALL, skipsStreams }, options);
   /** Adds a frame that reaches up to `revision`. With `moreOfRevision`, the next frame continues that revision. */
   const receive = (transactions: Transaction[], frame: { revision: number; moreOfRevision?: boolean }) =>
@@ -38,6 +38,16 @@ describe("WatchFeed", () => {
     expect(feed.nextRevision).to.equal(21);
     receive([], { revision: 15 });
     expect(feed.nextRevision).to.equal(21);
+  });
+
+  it("has started before its first event, even if only a later registration is answered", () => {
+    const startAfter = (transactions: Transaction[] | null) => {
+      const { feed, receive } = setUp({ fromRevision: 0 });
+      if (transactions !== null) receive(transactions, { revision: 30 });
+      return feed.registered(59);
+    };
+    const events = [transaction(28, "a"), transaction(29, "b")];
+    expect([startAfter(events), startAfter([]), startAfter(null)]).to.deep.equal([27, 30, 59]);
   });
 
   it("holds a transaction back until all of it has arrived, and would resume at it", () => {
