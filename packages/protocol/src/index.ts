@@ -94,7 +94,7 @@ export { EVERYTHING } from "./transaction/transaction.js";
 export { isReadOnly, writesTwice } from "./transaction/transaction-keys.js";
 export {
   encodeWatchEnd,
-  EncodedEvent,
+  WireEvent,
   WATCH_ID_BYTES,
   encodeWatchEvents,
   encodeWatchProgress,

@@ -1,5 +1,5 @@
 import {
-  EncodedEvent,
+  WireEvent,
   ProtocolError,
   decodeNodeFrame,
   encodeWatchEnd,
@@ -18,8 +18,8 @@ function put(modRevision: number, valueBytes = 1): WatchEvent {
   return { kind: "put", key, value, createRevision: 1, modRevision, version: 1, lease: 0, previous: null };
 }
 
-function encoded(events: readonly WatchEvent[]): EncodedEvent[] {
-  return events.map((event) => new EncodedEvent(event));
+function encoded(events: readonly WatchEvent[]): WireEvent[] {
+  return events.map((event) => new WireEvent(event));
 }
 
 function eventFrames(frames: readonly Buffer[]): Extract<NodeFrame, { kind: "events" }>[] {

@@ -1,7 +1,6 @@
 import { asBuffer, simulator, tunable } from "@raftkv/base";
 import type { PlacedPut } from "./memory/change-memory.js";
 import { invariant } from "./bytes/errors.js";
-import { changeOf } from "./record/key-value.js";
 import type { Change, KeyValue } from "./record/key-value.js";
 import { UNNOTED } from "./disk/packs/pack-notes.js";
 import { keyValueOf, valued } from "./read/range.js";
@@ -178,10 +177,7 @@ export class MutationBatch {
     const from = this.#reportAfterRevision;
     this.#reportAfterRevision = null;
     if (from === null) return null;
-    const changes: Change[] = [];
-    for (const version of this.#target.memtables.since(from + 1))
-      changes.push(changeOf(version, Buffer.from(version.key, "latin1")));
-    return changes;
+    return this.#target.memtables.changes.flatMap((memory) => memory.changesSince(from + 1));
   }
 
   /** Raises the revision in an entry that changes no key. The skipped revisions are recorded as empty. */

@@ -14,7 +14,8 @@ import { listLeaseMarks } from "./read/lease-marks.js";
 import type { LeaseMarks, LeaseSpan } from "./read/lease-marks.js";
 import { oldVersionsShare } from "./read/old-versions.js";
 import { Past } from "./read/past.js";
-import { readRange } from "./read/range.js";
+import { KeyCounts } from "./read/key-counts.js";
+import { isPlainCount, readRange } from "./read/range.js";
 import type { RangeList, RangeQuery, RangeResult } from "./read/range.js";
 import { peekKey, readKey, viewKey } from "./read/read-key.js";
 import { collectState } from "./checkpoint/metadata.js";
@@ -59,6 +60,9 @@ export interface HeldRevision {
   /** Like `Store.range`, but ignores the query's revision. */
   range(query: RangeQuery): Promise<RangeResult>;
   rangeList(query: RangeQuery): Promise<RangeList>;
+  /** Returns the number of keys in the range, if a recent count at this revision or `keepCount` has left it. */
+  knownCount(range: KeyRange): number | null;
+  keepCount(range: KeyRange, count: number): void;
   /** Releases the pin, which allows history from this revision on to be garbage-collected. */
   release(): void;
 }
@@ -75,10 +79,12 @@ export interface HeldHistory extends Pick<ReadableStore, "changes"> {
 /** The read methods of `Store`. */
 export abstract class ReadableStore {
   protected readonly parts: StoreParts;
+  readonly #counts: KeyCounts;
   #lastHash: { readonly revision: number; readonly hash: Promise<string> } | null = null;
 
   protected constructor(parts: StoreParts) {
     this.parts = parts;
+    this.#counts = new KeyCounts(parts);
   }
 
   protected abstract assertServing(): void;
@@ -168,7 +174,17 @@ export abstract class ReadableStore {
   /** Like `range`, but without an object per entry, for callers that only encode the result. */
   async rangeList(query: RangeQuery): Promise<RangeList> {
     const revision = this.#resolveRevision(query.revision);
-    return this.#readPinned(revision, () => readRange(this.parts, query, revision));
+    return this.#rangeList(query, revision);
+  }
+
+  #rangeList(query: RangeQuery, revision: number): Promise<RangeList> {
+    return this.#readPinned(revision, () =>
+      isPlainCount(query)
+        ? this.#counts.count(query.range, revision, (range) =>
+            readRange(this.parts, { ...query, range }, revision),
+          )
+        : readRange(this.parts, query, revision),
+    );
   }
 
   /**
@@ -202,7 +218,7 @@ export abstract class ReadableStore {
     const revision = this.#resolveRevision(requestedRevision);
     const rangeList = async (query: RangeQuery): Promise<RangeList> => {
       this.assertServing();
-      return this.#readPinned(revision, () => readRange(this.parts, query, revision));
+      return this.#rangeList(query, revision);
     };
     return {
       revision,
@@ -216,6 +232,8 @@ export abstract class ReadableStore {
       },
       range: async (query) => withArray(await rangeList(query)),
       rangeList,
+      knownCount: (range) => this.#counts.known(range, revision),
+      keepCount: (range, count) => this.#counts.keep(range, revision, count),
       release: this.parts.pins.pin(revision),
     };
   }

@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { expect } from "chai";
+import type { RecordRef } from "../dist/record/record-cursor.js";
 import { Store, StoreCorruptError } from "@raftkv/store";
 import { REAL_DISK } from "../dist/options.js";
 import type { StoreDisk } from "../dist/options.js";
@@ -21,19 +22,19 @@ function put(store: Store, keys: readonly Buffer[]): Promise<unknown> {
   return store.applyMutations(keys.map((key) => ({ kind: "put", key, value: Buffer.alloc(10) })));
 }
 
-/** Returns the real disk, except that `afterRead` runs after each read of a scan of changes, and may fail or damage it. */
-function diskWithScanHook(afterRead: (records: readonly (readonly [Buffer, Buffer])[]) => void): StoreDisk {
+/** Returns the real disk, except that `afterRead` runs after each record of a scan of changes, and may fail or damage it. */
+function diskWithScanHook(afterRead: (record: RecordRef) => void): StoreDisk {
   const openDatabase: StoreDisk["openDatabase"] = async (location, options) => {
     const database = await REAL_DISK.openDatabase(location, options);
     const scanChanges = database.scanChanges!.bind(database);
     const hooked: typeof scanChanges = async (range) => {
       const real = await scanChanges(range);
-      const nextv: typeof real.nextv = async (count) => {
-        const records = await real.nextv(count);
-        afterRead(records);
-        return records;
+      const next = (): RecordRef | null => {
+        const record = real.next();
+        if (record !== null) afterRead(record);
+        return record;
       };
-      return { nextv, close: () => real.close() };
+      return { next, load: () => real.load(), close: () => real.close() };
     };
     return Object.assign(database, { scanChanges: hooked });
   };
@@ -73,11 +74,11 @@ describe("Store with keys of 60,000 bytes", () => {
   for (const fault of ["a read error", "a damaged record"])
     it(`S10: a snapshot stream keeps failing after ${fault}, instead of skipping records`, async () => {
       const reads = { count: 0, failAt: Number.POSITIVE_INFINITY };
-      const disk = diskWithScanHook((records) => {
+      const disk = diskWithScanHook(({ bytes, from, to }) => {
         reads.count += 1;
         if (reads.count !== reads.failAt) return;
         if (fault === "a read error") throw new Error("a bad sector");
-        records[0]?.[1].fill(0xff);
+        bytes.fill(0xff, from, to);
       });
       const store = await Store.open(join(await makeDirectory(), "1"), {}, disk);
       await put(store, longKeys());

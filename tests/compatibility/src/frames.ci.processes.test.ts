@@ -130,8 +130,8 @@ describe(`frames, beside those of ${LAST_RELEASE.version}`, function () {
     compare((draw) => {
       const entries = draw.list(20, () => draw.entry());
       const watchIds = [1, ...draw.list(20, () => draw.pick(COUNTS))];
-      return ({ EncodedEvent, encodeWatchEvents }) => {
-        const events = entries.map((entry) => new EncodedEvent({ kind: "put", ...entry, previous: null }));
+      return ({ WireEvent, encodeWatchEvents }) => {
+        const events = entries.map((entry) => new WireEvent({ kind: "put", ...entry, previous: null }));
         return encodeWatchEvents(watchIds, events, 20_000);
       };
     }));

@@ -5,7 +5,7 @@ import {
   compactReply,
   deleteReply,
   encodeWatchEnd,
-  EncodedEvent,
+  WireEvent,
   encodeWatchEvents,
   errorReply,
   getReply,
@@ -365,7 +365,7 @@ export class FakeState {
         !(kind === "put" ? request.noPut : request.noDelete),
     );
     const encoded = events.map(
-      (event) => new EncodedEvent(request.wantPrevious ? event : { ...event, previous: null }),
+      (event) => new WireEvent(request.wantPrevious ? event : { ...event, previous: null }),
     );
     for (const frame of encodeWatchEvents([request.watchId], encoded, this.eventBytes)) send(frame);
   }

@@ -1,5 +1,5 @@
 import type { HeldRevision, KeyValue, RangeList, RangeQuery } from "@raftkv/store";
-import { singleKey, tunable } from "@raftkv/base";
+import { simulator, singleKey, tunable } from "@raftkv/base";
 import type { KeyRange } from "@raftkv/protocol";
 import type { Caller } from "../api/caller.js";
 
@@ -52,7 +52,13 @@ export class RangeScan {
   }
 
   async count(range: KeyRange): Promise<number> {
-    return (await this.page({ range, countOnly: true })).count ?? 0;
+    const known = this.#pinnedRevision.knownCount(range);
+    simulator?.mark("a range's count comes from the page before", known !== null);
+    return known ?? (await this.page({ range, countOnly: true })).count ?? 0;
+  }
+
+  keepCount(range: KeyRange, count: number): void {
+    this.#pinnedRevision.keepCount(range, count);
   }
 
   /** Passes up to `query.limit` entries to `take`. Returns the rest of the range, or null if no more keys match. */

@@ -1,10 +1,8 @@
 // A response is built from "pieces": encoded parts of a `RangeResponse`, which protobuf merges when they are joined. A
 // `RangeScan` pins the revision that is read, and a `RangeAnswer` accounts for the pieces' memory. Both must be
 // released. `rangeOf` returns null for an empty range, and `hasBounds` tells whether a request filters by revision.
-import { simulator } from "@raftkv/base";
 import type { NodeOptions } from "@raftkv/node";
 import { answerMemoryBytes } from "@raftkv/node";
-import type { KeyRange } from "@raftkv/protocol";
 import type { Caller } from "../api/caller.js";
 import { LeaseIds } from "../api/lease-ids.js";
 import type { Call } from "../calls/call.js";
@@ -23,10 +21,6 @@ import type { Piece } from "./send-pieces.js";
 import { addSorted } from "./sorted-range.js";
 import type { RangeJob } from "./sorted-range.js";
 
-/** `RangeCounts` keeps this many counts, and none for a range whose start and end exceed `BOUNDS_BYTES_MAX`. */
-const COUNTS_MAX = 1_024;
-const BOUNDS_BYTES_MAX = 2_048;
-
 interface Totals {
   readonly more: boolean;
   /** The number of keys in the range, ignoring the limit and the revision filters. */
@@ -35,7 +29,6 @@ interface Totals {
 
 /** Serves range reads of more than one key. It reads them in pages at one revision, within a shared memory limit. */
 export class Ranges {
-  readonly #counts = new RangeCounts();
   readonly #memory: ResponseMemory;
 
   constructor(options: NodeOptions) {
@@ -130,7 +123,7 @@ export class Ranges {
   /** Adds the entries to `job.answer`. Each page comes with a function that rereads it, in case memory is short. */
   async #read(job: RangeJob): Promise<Totals> {
     const { answer, range, request, scan } = job;
-    if (request.count_only) return { more: false, count: await this.#count(scan, range) };
+    if (request.count_only) return { more: false, count: await scan.count(range) };
     if (request.sort_target === SORT_TARGET.KEY)
       return this.#inKeyOrder(job, (entries, isLast, page) => {
         const isOnlyPage = isLast && page.range === range;
@@ -142,7 +135,7 @@ export class Ranges {
     const { sawAll, seen } = await addSorted(job, this.#memory.keptBytesMax);
     const more = seen > (clamped(request.limit) || Infinity);
     const sawEveryKey = sawAll && !hasBounds(request);
-    return { more, count: sawEveryKey ? seen : await this.#count(scan, range) };
+    return { more, count: sawEveryKey ? seen : await scan.count(range) };
   }
 
   /** Passes the entries to `take`, page by page, until the request's limit. Then it counts the keys of the range. */
@@ -160,43 +153,11 @@ export class Ranges {
     });
     const more = unreadRange !== null;
     // The count includes the keys that the revision filters exclude, so `takenCount` is of no use with filters.
-    if (hasBounds(request)) return { more, count: await this.#count(scan, range) };
+    if (hasBounds(request)) return { more, count: await scan.count(range) };
     if (unreadRange === null) return { more, count: takenCount };
-    const count = this.#counts.get(range, scan.revision) ?? takenCount + (await scan.count(unreadRange));
-    // A client that lists in pages asks for `unreadRange` next.
-    this.#counts.set(unreadRange, scan.revision, count - takenCount);
+    const count = await scan.count(range);
+    // A client that lists in pages asks for `unreadRange` next, so a list counts the keys only once.
+    scan.keepCount(unreadRange, count - takenCount);
     return { more, count };
   }
-
-  async #count(scan: RangeScan, range: KeyRange): Promise<number> {
-    const count = this.#counts.get(range, scan.revision) ?? (await scan.count(range));
-    this.#counts.set(range, scan.revision, count);
-    return count;
-  }
-}
-
-/**
- * Caches the number of keys in a range at a given revision. etcd returns this count with every page, and Kubernetes
- * relies on it. Serving a page also caches the count of the rest of the range, which the client requests next. A
- * paginated list therefore counts the keys only once.
- */
-class RangeCounts {
-  readonly #counts = new Map<string, number>();
-
-  get(range: KeyRange, revision: number): number | null {
-    simulator?.mark("a range's count comes from the page before", this.#counts.has(nameOf(range, revision)));
-    return this.#counts.get(nameOf(range, revision)) ?? null;
-  }
-
-  set(range: KeyRange, revision: number, count: number): void {
-    if (range.start.length + (range.end?.length ?? 0) > BOUNDS_BYTES_MAX) return;
-    this.#counts.set(nameOf(range, revision), count);
-    const [oldest = ""] = this.#counts.keys();
-    if (this.#counts.size > COUNTS_MAX) this.#counts.delete(oldest);
-  }
-}
-
-function nameOf({ end, start }: KeyRange, revision: number): string {
-  const bounds = Buffer.concat(end === null ? [start] : [start, end]).toString("latin1");
-  return `${revision} ${start.length} ${bounds}`;
 }

@@ -15,7 +15,7 @@ import {
 } from "@raftkv/protocol";
 import type {
   ClientRequest,
-  EncodedEvent,
+  WireEvent,
   LeaderHint,
   LoginRequest,
   PackedFrame,
@@ -344,7 +344,7 @@ export class ClientConnection implements Requester, InboxOwner, ThrottledSocket,
   }
 
   /** Queues events for one of the client's watches. */
-  tell(watchId: number, events: readonly EncodedEvent[], moreOfRevision: boolean): void {
+  tell(watchId: number, events: readonly WireEvent[], moreOfRevision: boolean): void {
     if (this.#closed) return;
     this.#wantTurnEnd();
     this.#outbox.events(watchId, events, moreOfRevision);

@@ -1,9 +1,9 @@
 import { WATCH_ID_BYTES, encodeWatchEvents, eventsFrameBytes } from "@raftkv/protocol";
-import type { EncodedEvent, PackedFrame } from "@raftkv/protocol";
+import type { WireEvent, PackedFrame } from "@raftkv/protocol";
 
 /** A sequence of events, and the watches that receive exactly that sequence. */
 interface Delivery {
-  readonly events: readonly EncodedEvent[];
+  readonly events: readonly WireEvent[];
   readonly eventBytes: number;
   readonly moreOfRevision: boolean;
   readonly watchIds: number[];
@@ -17,7 +17,7 @@ interface Delivery {
 export class EventFanOut {
   readonly #frameBytes: number;
   #deliveries: Delivery[] = [];
-  readonly #byFirstEvent = new Map<EncodedEvent, Delivery>();
+  readonly #byFirstEvent = new Map<WireEvent, Delivery>();
   /**
    * The index of each watch's latest delivery. A watch may join only a delivery with a higher index, so that its events
    * stay in order (F6).
@@ -37,7 +37,7 @@ export class EventFanOut {
     return this.#bytes;
   }
 
-  add(watchId: number, events: readonly EncodedEvent[], moreOfRevision: boolean): void {
+  add(watchId: number, events: readonly WireEvent[], moreOfRevision: boolean): void {
     const [first] = events;
     if (first === undefined) return;
     const candidate = this.#byFirstEvent.get(first);
@@ -48,7 +48,7 @@ export class EventFanOut {
       return;
     }
     let eventBytes = 0;
-    for (const { wire } of events) eventBytes += wire.bytes.length;
+    for (const { bytes } of events) eventBytes += bytes;
     const index = this.#deliveries.length;
     const delivery = { events, eventBytes, moreOfRevision, watchIds: [watchId], index };
     this.#deliveries.push(delivery);
@@ -71,7 +71,7 @@ export class EventFanOut {
   #canJoin(
     delivery: Delivery,
     watchId: number,
-    events: readonly EncodedEvent[],
+    events: readonly WireEvent[],
     moreOfRevision: boolean,
   ): boolean {
     return (
@@ -84,7 +84,7 @@ export class EventFanOut {
 }
 
 /** This runs for each event of each watch, so it is a plain loop without a callback. */
-function areSame(some: readonly EncodedEvent[], others: readonly EncodedEvent[]): boolean {
+function areSame(some: readonly WireEvent[], others: readonly WireEvent[]): boolean {
   if (some.length !== others.length) return false;
   for (let at = 0; at < some.length; at += 1) if (some[at] !== others[at]) return false;
   return true;

@@ -1,5 +1,5 @@
 import { encodeReplies, withHead } from "@raftkv/protocol";
-import type { EncodedEvent, PackedFrame, WireReply } from "@raftkv/protocol";
+import type { WireEvent, PackedFrame, WireReply } from "@raftkv/protocol";
 import { EventFanOut } from "./event-fan-out.js";
 
 /**
@@ -36,7 +36,7 @@ export class Outbox {
   }
 
   /** @param moreOfRevision true if the last transaction continues in the next call for this watch. */
-  events(watchId: number, events: readonly EncodedEvent[], moreOfRevision: boolean): void {
+  events(watchId: number, events: readonly WireEvent[], moreOfRevision: boolean): void {
     if (this.#replies.length > 0) this.#encode();
     this.#events.add(watchId, events, moreOfRevision);
   }

@@ -6,7 +6,7 @@ import {
   watchCancelReply,
   watchReply,
 } from "@raftkv/protocol";
-import type { EncodedEvent, PackedFrame, WatchCancelRequest, WatchRequest } from "@raftkv/protocol";
+import type { WireEvent, PackedFrame, WatchCancelRequest, WatchRequest } from "@raftkv/protocol";
 import type { Authority } from "../auth/authority.js";
 import { BEHIND } from "../auth/refusals.js";
 import type { RequestRefusal } from "../base/refusals.js";
@@ -18,7 +18,7 @@ import type { Requester } from "./requester.js";
 
 export interface NativeSink extends EventSink, Pick<Requester, "closed" | "answer" | "refused"> {
   /** `moreOfRevision` means that the last transaction continues in the next call. */
-  tell(watchId: number, events: readonly EncodedEvent[], moreOfRevision: boolean): void;
+  tell(watchId: number, events: readonly WireEvent[], moreOfRevision: boolean): void;
   /** Sends a frame after all earlier replies and events. */
   send(frame: PackedFrame): void;
   /** Returns a refusal if the client's user has all the watches that its quota allows. */
@@ -121,11 +121,11 @@ export class NativeWatches {
   }
 }
 
-function wireForm(watchId: number, sink: NativeSink): EventForm<EncodedEvent> {
+function wireForm(watchId: number, sink: NativeSink): EventForm<WireEvent> {
   return {
     takesFloor: false,
     eventOf: (change, events, wantPrevious) => events.of(change, wantPrevious),
-    bytesOf: (event) => event.wire.bytes.length,
+    bytesOf: (event) => event.bytes,
     tell: (events, moreOfRevision) => sink.tell(watchId, events, moreOfRevision),
     progress: (revision) => sink.send(encodeWatchProgress(watchId, revision)),
     denied: ({ code, message }) =>

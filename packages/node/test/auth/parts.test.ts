@@ -251,7 +251,8 @@ describe("Watches, when a user loses the permission (A2)", () => {
       holdHistory: (): HeldHistory => unheldHistory(store),
       get: () => expect.fail("no previous value is wanted"),
       onChanges: null as WatchedStore["onChanges"],
-      changes: (from: number) => Promise.resolve({ changes: [changeAt(from)], nextRevision: from + 1 }),
+      changes: (from: number) =>
+        Promise.resolve({ changes: [changeAt(from)], skipped: 0, nextRevision: from + 1 }),
     };
     const watches = new Watches({
       unsentBytesMax: 1_000,

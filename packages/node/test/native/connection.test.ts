@@ -3,7 +3,7 @@ import { standIn } from "@raftkv/kit";
 import {
   CLOSE_PROTOCOL_ERROR,
   DEFAULT_LIMITS,
-  EncodedEvent,
+  WireEvent,
   PROTOCOL_VERSION_MAX,
   encodeHello,
   encodeLeaderNotice,
@@ -210,7 +210,7 @@ describe("ClientConnection", () => {
   it("sends one copy of an event for two watches", () => {
     const { connection, greet, written } = accepted();
     greet();
-    const event = new EncodedEvent({ kind: "put", ...ENTRY, previous: null });
+    const event = new WireEvent({ kind: "put", ...ENTRY, previous: null });
     for (const watchId of [1, 2]) connection.tell(watchId, [event], false);
     connection.turnEnded();
     expect(Buffer.concat(written).toString("latin1").split(VALUE.toString()).length - 1).to.equal(1);

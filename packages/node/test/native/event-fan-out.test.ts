@@ -1,7 +1,7 @@
 // `EventFanOut` packs the events for one connection's watches into frames, and `Outbox` orders those frames among the
 // replies.
 import {
-  EncodedEvent,
+  WireEvent,
   Op,
   decodeNodeFrame,
   encodeWatchProgress,
@@ -19,9 +19,9 @@ const FRAME_BYTES = 1_000;
 const REVISION_ENDS = false;
 const REVISION_CONTINUES = true;
 
-function event(modRevision: number, valueBytes = 1): EncodedEvent {
+function event(modRevision: number, valueBytes = 1): WireEvent {
   const [key, value] = [Buffer.from("k"), Buffer.alloc(valueBytes)];
-  return new EncodedEvent({
+  return new WireEvent({
     kind: "put",
     key,
     value,
@@ -61,10 +61,14 @@ function addRandomRuns(fanOut: EventFanOut, below: (limit: number) => number): R
     const watchId = 1 + below(6);
     const lastRevision = added[watchId]?.at(-1) ?? 0;
     const [skipped, length] = [below(2), 1 + below(3)];
-    const run = events.filter(({ modRevision }) => modRevision > lastRevision + skipped).slice(0, length);
+    const run = events.filter(({ event }) => event.modRevision > lastRevision + skipped).slice(0, length);
     if (run.length === 0) continue;
     fanOut.add(watchId, run, REVISION_ENDS);
-    record(added, watchId, run);
+    record(
+      added,
+      watchId,
+      run.map(({ event }) => event),
+    );
   }
   return added;
 }

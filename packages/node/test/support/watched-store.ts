@@ -2,7 +2,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { CompactedError, StoreClosedError } from "@raftkv/store";
 import type { Change, HeldHistory, KeyValue } from "@raftkv/store";
 import { decodeNodeFrame } from "@raftkv/protocol";
-import type { EncodedEvent, NodeFrame, WatchEvent, WireReply } from "@raftkv/protocol";
+import type { WireEvent, NodeFrame, WatchEvent, WireReply } from "@raftkv/protocol";
 import { EventFanOut } from "../../dist/native/event-fan-out.js";
 import type { RequestRefusal } from "../../dist/base/refusals.js";
 import type { NativeSink } from "../../dist/native/watches.js";
@@ -74,8 +74,8 @@ export class ScriptedStore implements WatchedStore {
 
   async changes(
     from: number,
-    limit: { readonly maxChanges: number; readonly maxBytes: number },
-  ): Promise<{ changes: readonly Change[]; nextRevision: number }> {
+    limit: Parameters<HeldHistory["changes"]>[1],
+  ): ReturnType<HeldHistory["changes"]> {
     this.reads += 1;
     if (from <= this.floor) throw new CompactedError(from, this.floor);
     const { revision } = this;
@@ -83,15 +83,21 @@ export class ScriptedStore implements WatchedStore {
     if (this.closed) throw new StoreClosedError();
     const changes: Change[] = [];
     let bytes = 0;
+    let skipped = 0;
+    const { start = Buffer.alloc(0), end = null } = limit.range ?? {};
     for (const change of this.all) {
       if (change.revision < from || change.revision > revision) continue;
       const last = changes.at(-1)?.revision ?? change.revision;
       const reached = changes.length >= limit.maxChanges || bytes >= limit.maxBytes;
-      if (reached && change.revision !== last) return { changes, nextRevision: last + 1 };
+      if (reached && change.revision !== last) return { changes, skipped, nextRevision: last + 1 };
+      const isOutside =
+        Buffer.compare(change.key, start) < 0 || (end !== null && Buffer.compare(change.key, end) >= 0);
+      skipped += Number(isOutside);
+      if (isOutside) continue;
       changes.push(change);
       bytes += change.key.length + change.value.length;
     }
-    return { changes, nextRevision: revision + 1 };
+    return { changes, skipped, nextRevision: revision + 1 };
   }
 
   #change(sub: number, name: string, value: Buffer | null): Change {
@@ -143,7 +149,7 @@ export class ScriptedOutlet implements NativeSink {
     this.replies.push(reply);
   }
 
-  tell(watchId: number, events: readonly EncodedEvent[], moreOfRevision: boolean): void {
+  tell(watchId: number, events: readonly WireEvent[], moreOfRevision: boolean): void {
     this.#fanOut.add(watchId, events, moreOfRevision);
     this.unsentBytesMost = Math.max(this.unsentBytesMost, this.unsentBytes);
   }

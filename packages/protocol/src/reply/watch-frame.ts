@@ -1,14 +1,27 @@
-import { shownLease } from "../lease-numbers.js";
 import { ProtocolError } from "../errors.js";
-import { keyValueToWire, previousFromWire } from "./key-value.js";
+import { previousFromWire } from "./key-value.js";
 import { pack } from "../wire/frame-writer.js";
 import type { PackedFrame } from "../wire/frame-writer.js";
-import { Packed } from "../wire/self-encoding.js";
+import { SelfEncoding } from "../wire/self-encoding.js";
 import { bytes, count, describe, isCount, list, tuple } from "../wire/values.js";
-import { EVENTS_MORE_OF_REVISION, EVENTS_PROGRESS, NODE_FRAME_EVENTS, NODE_FRAME_WATCH_END } from "../op.js";
+import {
+  ENTRY_FIELDS,
+  EVENTS_MORE_OF_REVISION,
+  EVENTS_PROGRESS,
+  NODE_FRAME_EVENTS,
+  NODE_FRAME_WATCH_END,
+} from "../op.js";
 import type { KeyValue } from "./key-value-columns.js";
 import { refusalToWire } from "./reply-encode.js";
 import type { ReplyFacts, WireRefusal } from "./reply-encode.js";
+import {
+  ENTRY_OVERHEAD_BYTES,
+  viewOf,
+  writeArrayHead,
+  writeBytes,
+  writeFields,
+  writeNumber,
+} from "./write-columns.js";
 
 /** A change to one key. After decoding, its bytes are views into the frame (J). */
 export type WatchEvent =
@@ -36,6 +49,7 @@ export interface WatchEvents {
 
 const PUT = 1;
 const DELETE = 2;
+const NIL = 0xc0;
 
 /** The size of a frame without its events and watch ids. */
 const FRAME_OVERHEAD_BYTES = 64;
@@ -46,14 +60,39 @@ export function eventsFrameBytes(watches: number, eventBytes: number): number {
   return FRAME_OVERHEAD_BYTES + watches * WATCH_ID_BYTES + eventBytes;
 }
 
-/** An event that is encoded once and shared by all watches of its key. */
-export class EncodedEvent {
-  readonly modRevision: number;
-  readonly wire: Packed;
+/** An event for the native protocol. Watches that are given the same objects can share a frame. */
+export class WireEvent {
+  readonly event: WatchEvent;
+  /** An upper bound on the encoded size. */
+  readonly bytes: number;
 
   constructor(event: WatchEvent) {
-    this.modRevision = event.modRevision;
-    this.wire = new Packed(pack(eventToWire(event)));
+    const { key, previous } = event;
+    const previousBytes =
+      previous === null ? 0 : ENTRY_OVERHEAD_BYTES + previous.key.length + previous.value.length;
+    this.event = event;
+    this.bytes =
+      2 + ENTRY_OVERHEAD_BYTES + key.length + (event.kind === "put" ? event.value.length : 0) + previousBytes;
+  }
+}
+
+/** Writes a frame's events straight from their keys and values, which takes a fifth of msgpackr's time. */
+class WireEvents extends SelfEncoding {
+  readonly events: WatchEvent[] = [];
+  bytesMax = 5;
+
+  writeTo(target: Buffer, from: number): number {
+    const view = viewOf(target);
+    let at = writeArrayHead(target, from, this.events.length);
+    for (const event of this.events) {
+      at = writeArrayHead(target, at, event.kind === "put" ? 8 : 4);
+      target[at++] = event.kind === "put" ? PUT : DELETE;
+      if (event.kind === "put") at = writeFields(event, target, view, at);
+      else at = writeNumber(view, writeBytes(event.key, target, view, at), event.modRevision);
+      if (event.previous === null) target[at++] = NIL;
+      else at = writeFields(event.previous, target, view, writeArrayHead(target, at, ENTRY_FIELDS));
+    }
+    return at;
   }
 }
 
@@ -65,30 +104,27 @@ export class EncodedEvent {
  */
 export function encodeWatchEvents(
   watchIds: readonly number[],
-  events: readonly EncodedEvent[],
+  events: readonly WireEvent[],
   frameBytes: number,
   moreOfRevision = false,
 ): readonly PackedFrame[] {
   const frames: PackedFrame[] = [];
-  let frameEvents: Packed[] = [];
+  let frameEvents = new WireEvents();
   const overhead = eventsFrameBytes(watchIds.length, 0);
   const recipients = watchIds.length === 1 ? watchIds[0] : watchIds;
-  let size = overhead;
   let lastRevision = 0;
-  for (const event of events) {
-    const eventBytes = event.wire.bytes.length;
-    if (frameEvents.length > 0 && size + eventBytes > frameBytes) {
+  for (const { bytes: eventBytes, event } of events) {
+    if (frameEvents.events.length > 0 && overhead + frameEvents.bytesMax + eventBytes > frameBytes) {
       // If this event has the revision of the previous one, the frame ends in the middle of a transaction.
       const flags = event.modRevision === lastRevision ? EVENTS_MORE_OF_REVISION : 0;
       frames.push(pack([NODE_FRAME_EVENTS, recipients, lastRevision, frameEvents, flags]));
-      frameEvents = [];
-      size = overhead;
+      frameEvents = new WireEvents();
     }
-    frameEvents.push(event.wire);
-    size += eventBytes;
+    frameEvents.events.push(event);
+    frameEvents.bytesMax += eventBytes;
     lastRevision = event.modRevision;
   }
-  if (frameEvents.length > 0) {
+  if (frameEvents.events.length > 0) {
     const flags = moreOfRevision ? EVENTS_MORE_OF_REVISION : 0;
     frames.push(pack([NODE_FRAME_EVENTS, recipients, lastRevision, frameEvents, flags]));
   }
@@ -102,13 +138,6 @@ export function encodeWatchProgress(watchId: number, revision: number): PackedFr
 
 export function encodeWatchEnd(watchId: number, refusal: WireRefusal, facts: ReplyFacts = {}): PackedFrame {
   return pack([NODE_FRAME_WATCH_END, watchId, refusalToWire(refusal, facts)]);
-}
-
-function eventToWire(event: WatchEvent): readonly unknown[] {
-  const previous = event.previous === null ? null : keyValueToWire(event.previous);
-  if (event.kind === "delete") return [DELETE, event.key, event.modRevision, previous];
-  const { key, value, createRevision, modRevision, version, lease } = event;
-  return [PUT, key, value, createRevision, modRevision, version, shownLease(lease), previous];
 }
 
 /** @throws {ProtocolError} if the frame is malformed. */

@@ -9,10 +9,10 @@ import { shownLease } from "../lease-numbers.js";
 import { ENTRY_FIELDS } from "../op.js";
 import { SelfEncoding } from "../wire/self-encoding.js";
 import { COLUMNS } from "./key-value-columns.js";
-import type { KeyValueColumns } from "./key-value-columns.js";
+import type { KeyValue, KeyValueColumns } from "./key-value-columns.js";
 
 /** The maximum encoded size of an entry without its key and value bytes. */
-const ENTRY_OVERHEAD_BYTES = 1 + 2 * 5 + 4 * 9;
+export const ENTRY_OVERHEAD_BYTES = 1 + 2 * 5 + 4 * 9;
 /** Entries are encoded in groups of this many. A group that lies in one buffer takes the faster `writeRun`. */
 const GROUP_ENTRIES = 32;
 /** Byte strings up to this length are copied in a loop, which is faster than a native call. */
@@ -59,7 +59,7 @@ function writeColumns(columns: KeyValueColumns, target: Buffer, from: number): n
   return at;
 }
 
-function viewOf(bytes: Buffer): DataView {
+export function viewOf(bytes: Buffer): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
@@ -154,13 +154,29 @@ function writeMetadata(numbers: Float64Array, column: number, view: DataView, fr
   return writeNumber(view, at, shownLease(numbers[column + 7] as number));
 }
 
+/** Writes the fields of an entry that is an object, without the head of their array. */
+export function writeFields(entry: KeyValue, target: Buffer, view: DataView, from: number): number {
+  let at = writeBytes(entry.value, target, view, writeBytes(entry.key, target, view, from));
+  at = writeNumber(view, writeNumber(view, at, entry.createRevision), entry.modRevision);
+  return writeNumber(view, writeNumber(view, at, entry.version), shownLease(entry.lease));
+}
+
+export function writeBytes(bytes: Uint8Array, target: Buffer, view: DataView, from: number): number {
+  const at = writeBytesHead(view, from, bytes.length);
+  target.set(bytes, at);
+  return at + bytes.length;
+}
+
 /** Reads an offset as an integer. Without `| 0`, V8 would use floating point for all arithmetic on it. */
 function offsetAt(numbers: Float64Array, column: number): number {
   return (numbers[column] as number) | 0;
 }
 
-function writeArrayHead(target: Buffer, at: number, length: number): number {
-  if (length < 16) return target.writeUInt8(0x90 | length, at);
+export function writeArrayHead(target: Buffer, at: number, length: number): number {
+  if (length < 16) {
+    target[at] = 0x90 | length;
+    return at + 1;
+  }
   if (length < 0x1_00_00) return target.writeUInt16BE(length, target.writeUInt8(0xdc, at));
   return target.writeUInt32BE(length, target.writeUInt8(0xdd, at));
 }
@@ -169,7 +185,7 @@ function writeBytesHead(view: DataView, at: number, length: number): number {
   return writeSized(view, at, 0xc4, length);
 }
 
-function writeNumber(view: DataView, at: number, value: number): number {
+export function writeNumber(view: DataView, at: number, value: number): number {
   const uint32 = value >>> 0;
   if (uint32 !== value) {
     view.setUint8(at, 0xcb);

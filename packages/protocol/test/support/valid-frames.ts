@@ -12,7 +12,7 @@ import {
   encodeReplies,
   encodeRequests,
   encodeWatchEnd,
-  EncodedEvent,
+  WireEvent,
   encodeWatchEvents,
   errorReply,
   getReply,
@@ -106,7 +106,7 @@ function otherFrames(kv: KeyValue): Buffer[] {
     ),
     ...encodeWatchEvents(
       [7, 2 ** 20],
-      events.map((event) => new EncodedEvent(event)),
+      events.map((event) => new WireEvent(event)),
       100_000,
     ),
     encodeWatchEnd(7, { code: "COMPACTED", message: "gone", retryable: false }, { floor: 9 }),

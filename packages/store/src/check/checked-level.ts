@@ -1,12 +1,14 @@
 import { crc32 } from "raft-ts/internal/crc";
 import { readUint32, writeUint32 } from "raft-ts/internal/uint32";
+import { crcTables, updateCrc } from "../bytes/crc-tables.js";
 import { StoreCorruptError, shownKey } from "../bytes/errors.js";
 import type { DatabaseBatch, DatabaseIterator, IteratorOptions, LevelDatabase } from "../disk/database.js";
-import { scanLevel } from "../leveldb/level-scan.js";
+import { RecordRef } from "../record/record-cursor.js";
+import type { RecordCursor } from "../record/record-cursor.js";
 import { PACK_REVISIONS } from "../record/change-ref.js";
 import { ATTACHED, CHANGE, CHANGE_PREFIX_BYTES, userKeyOf, revisionOfChange } from "../record/record-keys.js";
 import { copyBytes } from "../tables/entries.js";
-import { compareKeys } from "../tables/key-order.js";
+import { LastKey } from "../tables/last-key.js";
 
 const CHECKSUM_BYTES = 4;
 /**
@@ -14,10 +16,9 @@ const CHECKSUM_BYTES = 4;
  * take no memory until a record reaches them.
  */
 const SCRATCH = Buffer.allocUnsafeSlow(2 * 1024 * 1024);
-/** A loop over a key of up to this size costs less than a call to `crc32`. */
-const SHORT_KEY_BYTES = 64;
-/** The entry for a byte is the CRC's register after that byte, if it was 0 before. */
-const CRC_TABLE = Int32Array.from({ length: 256 }, (_, byte) => ~crc32(Uint8Array.of(byte), 0xffff_ffff));
+/** A loop over up to this many bytes costs less than a call to `crc32`. */
+const SHORT_BYTES = 256;
+const CRC_TABLES = crcTables(0xedb8_8320);
 
 /**
  * Wraps LevelDB and appends a CRC-32 of key and value to each value (S11). LevelDB's own checksums are not enough: the
@@ -54,35 +55,28 @@ export class CheckedLevel implements LevelDatabase {
   }
 
   iterator(options: IteratorOptions): DatabaseIterator {
-    return this.#verifyingIterator(this.#level.iterator(options), options);
-  }
-
-  /** See `scanLevel`. */
-  async scan(options: IteratorOptions): Promise<DatabaseIterator> {
-    return this.#verifyingIterator(await scanLevel(this.#level, options), options);
-  }
-
-  #verifyingIterator(iterator: DatabaseIterator, options: IteratorOptions): DatabaseIterator {
-    const direction = options.reverse ? -1 : 1;
-    let previousKey: Buffer | null = null;
+    const iterator = this.#level.iterator(options);
+    const check = new RecordCheck(this.location, options.reverse);
+    const record = new RecordRef();
     return {
       nextv: async (count) => {
-        const records = await iterator.nextv(count);
-        for (const record of records) {
-          const key = record[0];
-          record[1] = this.#verified(key, record[1]);
-          // A corrupt table index can point to blocks that are intact but out of order.
-          if (
-            previousKey !== null &&
-            direction * compareKeys(key, 0, key.length, previousKey, 0, previousKey.length) <= 0
-          )
-            throw damagedRecord(this.location, key, "in key order", "it out of order");
-          previousKey = key;
-        }
-        return records;
+        const entries = await iterator.nextv(count);
+        for (const entry of entries)
+          entry[1] = entry[1].subarray(0, check.verified(record.setWhole(...entry)).to);
+        return entries;
       },
       close: () => iterator.close(),
     };
+  }
+
+  /** Verifies the records of a cursor that reads this LevelDB's files, and takes their checksums off. */
+  verifying(cursor: RecordCursor): RecordCursor {
+    const check = new RecordCheck(this.location, false);
+    const next = (): RecordRef | null => {
+      const record = cursor.next();
+      return record === null ? null : check.verified(record);
+    };
+    return { next, load: () => cursor.load(), close: () => cursor.close() };
   }
 
   approximateSize(start: Buffer, end: Buffer): Promise<number> {
@@ -104,19 +98,47 @@ export class CheckedLevel implements LevelDatabase {
   }
 }
 
-/** Returns a stored value without its checksum, or null if the checksum does not match. */
-export function unsealed(key: Buffer, stored: Buffer): Buffer | null {
-  const length = stored.length - CHECKSUM_BYTES;
-  if (length <= 0) return null;
-  const value = stored.subarray(0, length);
-  return crc32(value, crcOfKey(key)) === readUint32(stored, length) ? value : null;
+/** Verifies the checksums and the order of a series of records. */
+class RecordCheck {
+  readonly #location: string;
+  readonly #direction: number;
+  readonly #last = new LastKey();
+
+  constructor(location: string, isReverse: boolean) {
+    this.#location = location;
+    this.#direction = isReverse ? -1 : 1;
+  }
+
+  /** Ends the record before its checksum, and returns it. */
+  verified(record: RecordRef): RecordRef {
+    const { key, keyFrom, keyTo } = record;
+    if (!isSealed(record))
+      throw damagedRecord(this.#location, key.subarray(keyFrom, keyTo), "with its checksum", "other bytes");
+    // A corrupt table index can point to blocks that are intact but out of order.
+    if (this.#direction * this.#last.follow(key, keyFrom, keyTo) <= 0)
+      throw damagedRecord(this.#location, key.subarray(keyFrom, keyTo), "in key order", "it out of order");
+    record.to -= CHECKSUM_BYTES;
+    return record;
+  }
 }
 
-function crcOfKey(key: Buffer): number {
-  if (key.length > SHORT_KEY_BYTES) return crc32(key);
-  let crc = -1;
-  for (let at = 0; at < key.length; at++) crc = (crc >>> 8) ^ (CRC_TABLE[(crc ^ (key[at] ?? 0)) & 0xff] ?? 0);
-  return ~crc >>> 0;
+const WHOLE = new RecordRef();
+
+/** Returns a stored value without its checksum, or null if the checksum does not match. */
+export function unsealed(key: Buffer, stored: Buffer): Buffer | null {
+  return isSealed(WHOLE.setWhole(key, stored)) ? stored.subarray(0, -CHECKSUM_BYTES) : null;
+}
+
+function isSealed({ key, keyFrom, keyTo, bytes, from, to }: RecordRef): boolean {
+  const end = to - CHECKSUM_BYTES;
+  return (
+    end > from && crcOf(crcOf(0, key, keyFrom, keyTo), bytes, from, end) === (readUint32(bytes, end) | 0)
+  );
+}
+
+function crcOf(seed: number, bytes: Buffer, from: number, to: number): number {
+  if (to - from <= SHORT_BYTES) return updateCrc(CRC_TABLES, seed, bytes, from, to);
+  return crc32(bytes.subarray(from, to), seed >>> 0) | 0;
 }
 
 /** A batch that seals each value that is put, which means appending the checksum. */

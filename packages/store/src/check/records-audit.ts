@@ -1,7 +1,13 @@
 import { StoreCorruptError, missingChange, missingMark, undoneVersion } from "../bytes/errors.js";
 import type { Position } from "../record/position.js";
 import { RecordHeader, damaged } from "../record/record.js";
-import { ATTACHED, LATEST_PREFIX_BYTES, userKeyOf, revisionOfChange } from "../record/record-keys.js";
+import type { RecordRef } from "../record/record-cursor.js";
+import {
+  ATTACHED,
+  CHANGE_PREFIX_BYTES,
+  LATEST_PREFIX_BYTES,
+  revisionOfChange,
+} from "../record/record-keys.js";
 import type { EmptyRevisions } from "./empty-revisions.js";
 import { RevisionTally } from "./revision-tally.js";
 import { SeenRecords } from "./seen-records.js";
@@ -35,9 +41,10 @@ export class RecordsAudit {
    * has the revision, so `revisionOfChange` reads both.
    * @throws {StoreCorruptError} a record that should precede this one is missing.
    */
-  add(recordKey: Buffer, record: Buffer): void {
-    if (recordKey[0] === ATTACHED) this.#leaseMarks.add(revisionOfChange(recordKey), userKeyOf(recordKey));
-    else this.#addChange(recordKey, record);
+  add(record: RecordRef): void {
+    const { key, keyFrom } = record;
+    if (key[keyFrom] === ATTACHED) this.#leaseMarks.add(revisionOfChange(key, keyFrom), userKeyOf(record));
+    else this.#addChange(record);
   }
 
   /**
@@ -83,22 +90,26 @@ export class RecordsAudit {
   }
 
   /** `sub` is the change's index within its revision, and the record's first byte holds its flags. */
-  #addChange(recordKey: Buffer, record: Buffer): void {
-    const fault = this.#header.read(record, 0, record.length);
-    if (fault !== null) throw damaged(this.#location, userKeyOf(recordKey).toString("latin1"), fault);
+  #addChange(record: RecordRef): void {
+    const fault = this.#header.read(record.bytes, record.from, record.to);
+    if (fault !== null) throw damaged(this.#location, userKeyOf(record).toString("latin1"), fault);
     const { modRevision, sub, previous, version } = this.#header;
     if (modRevision <= this.#position.floor) {
-      this.#oldChanges.add(modRevision, userKeyOf(recordKey));
+      this.#oldChanges.add(modRevision, userKeyOf(record));
       return;
     }
-    this.#tally.add(modRevision, sub, record[0] ?? 0);
+    this.#tally.add(modRevision, sub, record.bytes[record.from] ?? 0);
     // The key's previous change must exist. The check is skipped if this change created the key (version 1), because
     // the previous change can then only be a deletion, and deletions may have been garbage-collected (S4).
-    if (version !== 1) this.#expectChange(userKeyOf(recordKey), previous);
+    if (version !== 1 && previous <= this.#position.floor) this.#expectChange(userKeyOf(record), previous);
   }
 
   #expectChange(key: Buffer, revision: number): void {
     if (revision <= this.#position.floor && !this.#oldChanges.mayHave(revision, key))
       throw missingChange(this.#location, Buffer.from(key), revision, "none");
   }
+}
+
+function userKeyOf({ key, keyFrom, keyTo }: RecordRef): Buffer {
+  return key.subarray(keyFrom + CHANGE_PREFIX_BYTES, keyTo);
 }

@@ -1,5 +1,6 @@
 import type { KeySpan } from "../leveldb/level-tables.js";
 import type { PinnedFiles } from "./pinned-files.js";
+import type { RecordCursor } from "../record/record-cursor.js";
 import { BARRIER_KEY, MARK } from "../record/record-keys.js";
 import type { EntryFiller } from "../tables/merge-tables.js";
 import type { EntryOffsets, EntrySource } from "../tables/entries.js";
@@ -39,11 +40,10 @@ export interface Database extends Records {
   };
   /** Scans a snapshot of the latest versions without copying the records. */
   latest(options: LatestOptions): LatestRecords;
-  /**
-   * Opens a faster `iterator` for a range that spans all of LevelDB, in ascending order. No write may be in progress
-   * until the call resolves (S18).
-   */
-  scanChanges?(options: IteratorOptions): Promise<DatabaseIterator>;
+  /** Opens a cursor over all of LevelDB at this moment. No write may be in progress until the call resolves (S18). */
+  scanChanges?(options: IteratorOptions): Promise<RecordCursor>;
+  /** Opens a cursor over those changes in a range that are in LevelDB's tables. It fails if a table goes (S24). */
+  tableChanges?(options: IteratorOptions): Promise<RecordCursor>;
   /** Pins the durable files, as a power loss would leave them (S22). */
   pinFiles?(): Promise<PinnedFiles>;
   /** Iterates over the raw change records in ascending order, without expanding packs. See `eachChange`. */
@@ -132,7 +132,7 @@ export interface DatabaseOptions {
   /** The size of a write buffer. LevelDB and the sorted tables each hold up to two such buffers. */
   readonly writeBufferBytes: number;
   readonly blockCacheBytes: number;
-  /** Above this size of history, single changes are read directly from LevelDB's files. The default is 1 GiB. */
+  /** Above this size of history, single changes are read directly from LevelDB's files, however few those are. */
   readonly mappedBytesMax?: number;
   /** The approximate size of a block, the unit in which tables are written, read and cached. */
   readonly blockBytes: number;

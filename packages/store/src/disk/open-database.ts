@@ -9,9 +9,11 @@ import { GatedLevel } from "./level/gated-level.js";
 import { isUnreadable, levelFailure, readFailure } from "./level/level-failure.js";
 import { ReusedBatches, isReusable } from "./level/reused-batches.js";
 import type { NativeBatch } from "./level/reused-batches.js";
+import { MAPPED_TABLES_MAX } from "./level/unmapped-reads.js";
 import { SplitDatabase } from "./split-database.js";
 
-const OPEN_FILES_MAX = 1_000;
+/** LevelDB counts this many of its open files for other things than tables. */
+const OTHER_FILES = 10;
 
 /**
  * Opens LevelDB, which recovers its logs, and the sorted tables inside its directory.
@@ -56,7 +58,7 @@ export async function openLevel(
     cacheSize: options.blockCacheBytes,
     blockSize: options.blockBytes,
     maxFileSize: options.tableBytes,
-    maxOpenFiles: OPEN_FILES_MAX,
+    maxOpenFiles: MAPPED_TABLES_MAX + OTHER_FILES,
   });
   try {
     await level.open();

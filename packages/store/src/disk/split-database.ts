@@ -1,5 +1,6 @@
 import { CheckedLevel } from "../check/checked-level.js";
-import { LastPack, expanded, getChange, repacked, unpacked } from "./packs/change-packs.js";
+import { ChangeCursor, startOfRead, unpacked } from "./packs/change-cursor.js";
+import { LastPack, getChange, repacked } from "./packs/change-packs.js";
 import type {
   Database,
   DatabaseBatch,
@@ -12,6 +13,10 @@ import type {
 } from "./database.js";
 import { invariant } from "../bytes/errors.js";
 import { pinLevelFiles } from "../leveldb/level-pin.js";
+import { scanLevel } from "../leveldb/level-scan.js";
+import { LevelTables } from "../leveldb/level-tables.js";
+import { MergedRuns } from "../leveldb/merged-runs.js";
+import type { RecordCursor } from "../record/record-cursor.js";
 import { LATEST_BEGIN, isChange, isLatestKey } from "../record/record-keys.js";
 import type { EntrySource } from "../tables/entries.js";
 import type { SortedTables } from "../tables/sorted-tables.js";
@@ -37,13 +42,15 @@ export class SplitDatabase implements Database {
   readonly #latest: SortedTables;
   /** This shortcut reads a change straight from LevelDB's table files. After a miss, LevelDB itself is asked. */
   readonly #unmapped: UnmappedReads;
+  readonly #tables: LevelTables;
   #lastPack = new LastPack();
 
   constructor(level: GatedLevel, latest: SortedTables, options: DatabaseOptions) {
     this.upkeep = new LevelUpkeep(level);
     this.#level = level;
     this.#changes = new CheckedLevel(level);
-    this.#unmapped = new UnmappedReads(level, options);
+    this.#tables = new LevelTables(level.location);
+    this.#unmapped = new UnmappedReads(level.location, this.#tables, options);
     this.#latest = latest;
   }
 
@@ -77,8 +84,18 @@ export class SplitDatabase implements Database {
     return new SplitIterator(changes, this.#latest.iterator({ ...options, gte: LATEST_BEGIN }));
   }
 
-  async scanChanges(options: IteratorOptions): Promise<DatabaseIterator> {
-    return expanded(await this.#changes.scan(options), this.location, options);
+  async scanChanges(options: IteratorOptions): Promise<RecordCursor> {
+    return this.#changesOf(await scanLevel(this.#level, options), options);
+  }
+
+  async tableChanges(options: IteratorOptions): Promise<RecordCursor> {
+    const range = { ...options, gte: startOfRead(this.#changes, options.gte) };
+    await this.#tables.follow();
+    return this.#changesOf(new MergedRuns(this.location, this.#tables.manifest, range), options);
+  }
+
+  #changesOf(stored: RecordCursor, range: IteratorOptions): RecordCursor {
+    return new ChangeCursor(this.#changes.verifying(stored), this.location, range);
   }
 
   async pinFiles(): Promise<PinnedFiles> {

@@ -1,6 +1,7 @@
 import { addonFor } from "raft-ts/internal/crc";
 import { readUint32 } from "raft-ts/internal/uint32";
 import { VarintReader } from "@raftkv/base";
+import { crcTables, updateCrc } from "../bytes/crc-tables.js";
 import { StoreCorruptError } from "../bytes/errors.js";
 
 /**
@@ -21,38 +22,12 @@ const COMPACT_POINTER = 5;
 const DELETED_FILE = 6;
 const NEW_FILE = 7;
 
-/** Four CRC lookup tables of 256 entries each, for processing four bytes per step. */
-const CRC_TABLES = new Int32Array(1024);
-for (let byte = 0; byte < 256; byte++) {
-  let crc = byte;
-  for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ ((crc & 1) === 0 ? 0 : CASTAGNOLI);
-  CRC_TABLES[byte] = crc;
-}
-for (let i = 256; i < CRC_TABLES.length; i++) {
-  const before = CRC_TABLES[i - 256] ?? 0;
-  CRC_TABLES[i] = (before >>> 8) ^ (CRC_TABLES[before & 0xff] ?? 0);
-}
+const CRC_TABLES = crcTables(CASTAGNOLI);
 
 /** Returns the checksum that LevelDB stores for these bytes: CRC-32C, rotated and offset (util/crc32c.h). */
 export function levelChecksum(bytes: Buffer): number {
-  const crc = addonFor(bytes)?.crc32c(bytes) ?? crc32c(bytes);
+  const crc = addonFor(bytes)?.crc32c(bytes) ?? updateCrc(CRC_TABLES, 0, bytes, 0, bytes.length);
   return (((crc >>> 15) | (crc << 17)) + MASK_DELTA) >>> 0;
-}
-
-function crc32c(bytes: Buffer): number {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  let crc = -1;
-  let at = 0;
-  for (; at + 4 <= bytes.length; at += 4) {
-    crc ^= view.getInt32(at, true);
-    crc =
-      (CRC_TABLES[768 + (crc & 0xff)] ?? 0) ^
-      (CRC_TABLES[512 + ((crc >>> 8) & 0xff)] ?? 0) ^
-      (CRC_TABLES[256 + ((crc >>> 16) & 0xff)] ?? 0) ^
-      (CRC_TABLES[crc >>> 24] ?? 0);
-  }
-  for (; at < bytes.length; at++) crc = (crc >>> 8) ^ (CRC_TABLES[(crc ^ view.getUint8(at)) & 0xff] ?? 0);
-  return ~crc;
 }
 
 /** A table file of LevelDB, with its smallest and its largest key. */

@@ -12,6 +12,8 @@ import { readFailure } from "../disk/level/level-failure.js";
 
 /** Parsing this much of the manifest takes a few milliseconds (C5). */
 const STEP_BYTES = 256 * 1024;
+/** Mostly, little has been added since the last call. */
+const FIRST_STEP_BYTES = 2 * 1024;
 const CURRENT_BYTES_MAX = 64;
 
 /** Runs of tables that do not overlap, each in key order. The newest run comes first. */
@@ -28,6 +30,10 @@ export class LevelTables {
 
   constructor(location: string) {
     this.#location = location;
+  }
+
+  get manifest(): LevelManifest {
+    return this.#manifest;
   }
 
   runs(): Runs {
@@ -49,11 +55,11 @@ export class LevelTables {
 
   *#steps(): Generator<void, void, void> {
     const current = join(this.#location, "CURRENT");
-    for (let length = STEP_BYTES; ; yield) {
+    for (let length = FIRST_STEP_BYTES; ; yield) {
       const name = manifestName(readAt(current, 0, Buffer.allocUnsafe(CURRENT_BYTES_MAX)), current);
       if (name !== this.#manifestName) [this.#manifestName, this.#manifest] = [name, new LevelManifest()];
       const from = this.#manifest.readBytes;
-      const log = readAt(join(this.#location, name), from, Buffer.allocUnsafeSlow(length));
+      const log = readAt(join(this.#location, name), from, Buffer.allocUnsafe(length));
       this.#manifest.add(log);
       if (log.length < length) return;
       // If no record was completed, the record is longer than this step, so the next step reads twice as much.
@@ -62,15 +68,15 @@ export class LevelTables {
   }
 }
 
-/** Reads into `bytes`, and returns the part that was filled. */
-export function readAt(path: string, at: number, bytes: Buffer): Buffer {
-  const file = openSync(path, "r");
+/** Reads into `bytes`, and returns the part that was filled. `opened` is the file, if the caller has opened it. */
+export function readAt(path: string, at: number, bytes: Buffer, opened?: number): Buffer {
+  const file = opened ?? openSync(path, "r");
   try {
     return bytes.subarray(0, readSync(file, bytes, 0, bytes.length, at));
   } catch (error) {
     throw readFailure(path, error);
   } finally {
-    closeSync(file);
+    if (opened === undefined) closeSync(file);
   }
 }
 
@@ -102,8 +108,12 @@ export async function readManifest(
   }
 }
 
-export function runsOf(manifest: LevelManifest): Runs {
-  const tables = [...manifest.tables.values()];
+/** Arranges the manifest's tables in runs: all of them, or those that meet `span`. */
+export function runsOf(manifest: LevelManifest, span?: KeySpan): Runs {
+  const tables = [...manifest.tables.values()].filter(
+    (table) =>
+      !span || (compare(table.largest, span.smallest) >= 0 && compare(table.smallest, span.largest) <= 0),
+  );
   // The tables of level 0 may overlap, and a higher number is newer. Each other level is one run.
   const levelZero = tables.filter(({ level }) => level === 0).sort((a, b) => b.number - a.number);
   const levels: LevelTable[][] = [];

@@ -1,5 +1,6 @@
-import { join } from "node:path";
+import { closeSync, openSync } from "node:fs";
 import { VarintReader } from "@raftkv/base";
+import { clearTimeout, setTimeout, type Timer } from "@raftkv/base/timers";
 import { Scratch } from "../bytes/scratch.js";
 import { FOOTER_BYTES, UNCOMPRESSED, parseFooter } from "./level-footer.js";
 import { levelTableName } from "./level-manifest.js";
@@ -8,6 +9,10 @@ import { BlockEntry } from "./level-block.js";
 import { overlapping, readAt } from "./level-tables.js";
 import type { Runs } from "./level-tables.js";
 import { uncompressed } from "./snappy.js";
+
+/** Opening a file costs as much as reading a block. A file stays open only briefly, as it may have been deleted. */
+const FILES_MAX = 512;
+const OPEN_MS = 1_000;
 
 /**
  * Reads single records from LevelDB's table files, without LevelDB. `LevelUpkeep` needs this to answer reads while it
@@ -25,6 +30,9 @@ export class TableReads {
   /** The cached index blocks, by table number. The one that was read first is evicted first. */
   readonly #indexes = new Map<number, Buffer>();
   #indexBytes = 0;
+  /** The open files, by table number. */
+  readonly #files = new Map<number, number>();
+  #closing: Timer | null = null;
   /** The block read last is kept, because `getChange` may try two nearby keys, which are usually in one block. */
   #lastBlock: { readonly table: LevelTable; readonly at: number; readonly block: Buffer } | null = null;
 
@@ -81,13 +89,28 @@ export class TableReads {
     return bytes[length] === UNCOMPRESSED ? block : uncompressed(block);
   }
 
-  /** Reads a block. It opens the file each time, which takes microseconds and saves thousands of descriptors. */
   #read(table: LevelTable, at: number, length: number): Buffer {
     if (at + length > table.bytes) throw new RangeError("the block is not in its table");
     // The cached block may be a view of the scratch buffer, which is about to be overwritten.
     this.#lastBlock = null;
-    const bytes = readAt(join(this.#location, levelTableName(table.number)), at, this.#scratch.take(length));
+    const path = `${this.#location}/${levelTableName(table.number)}`;
+    const bytes = readAt(path, at, this.#scratch.take(length), this.#fileOf(table, path));
     if (bytes.length < length) throw new RangeError("the table ends too early");
     return bytes;
+  }
+
+  #fileOf({ number }: LevelTable, path: string): number | undefined {
+    if (!this.#files.has(number) && this.#files.size < FILES_MAX)
+      this.#files.set(number, openSync(path, "r"));
+    this.#closing ??= setTimeout(() => this.close(), OPEN_MS).unref();
+    return this.#files.get(number);
+  }
+
+  /** Closes the files. A later read opens them again. */
+  close(): void {
+    if (this.#closing !== null) clearTimeout(this.#closing);
+    this.#closing = null;
+    for (const file of this.#files.values()) closeSync(file);
+    this.#files.clear();
   }
 }

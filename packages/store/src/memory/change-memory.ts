@@ -1,9 +1,12 @@
+import { NO_BYTES } from "@raftkv/base";
 import { ChangeRef, LENGTHS_BYTES } from "../record/change-ref.js";
 import type { NextVersion, Predecessor } from "../record/predecessor.js";
-import { decodeRecord } from "../record/record.js";
+import { changeOf } from "../record/key-value.js";
+import type { Change } from "../record/key-value.js";
+import { RecordHeader, decodeRecord } from "../record/record.js";
 import { CHANGE_PREFIX_BYTES, writeChangePrefix } from "../record/record-keys.js";
 import type { Slab } from "../bytes/slab-pool.js";
-import { copyBytes } from "../tables/entries.js";
+import { copyBytes, copyOf } from "../tables/entries.js";
 import { compareKeys } from "../tables/key-order.js";
 import type { ValueSlabs } from "./value-slabs.js";
 import type { CheckpointMarks, Version } from "../record/version.js";
@@ -105,12 +108,28 @@ export class ChangeMemory {
     return this.#versionAt(address, REF);
   }
 
-  /** Yields the versions from `revision` on, in order. Nothing may be appended during the iteration. */
-  *since(revision: number): Generator<Version, void, void> {
+  /** Yields the changes from `revision` on, in order, each in the same `ChangeRef`. See `locate`. */
+  *since(revision: number): Generator<ChangeRef, void, void> {
     const ref = new ChangeRef();
     for (let i = this.#lowerBound(revision, ref); i < this.#count; i++) {
-      yield this.#versionAt(this.#addresses[i] ?? 0, ref);
+      this.locate(this.#addresses[i] ?? 0, ref);
+      yield ref;
     }
+  }
+
+  /** Like `since`, but returns what a watch sees. The values are views, so their slabs are never reused. */
+  changesSince(revision: number): Change[] {
+    const changes: Change[] = [];
+    const ref = new ChangeRef();
+    for (let i = this.#lowerBound(revision, ref); i < this.#count; i++) {
+      this.#lendChange(this.#addresses[i] ?? 0, ref);
+      const { bytes, keyFrom, headerFrom, valueFrom, to } = ref;
+      HEADER.read(bytes, headerFrom, to);
+      // An empty view would keep its slab in memory, and a revision may have 100,000 deletions.
+      const value = valueFrom === to ? NO_BYTES : bytes.subarray(valueFrom, to);
+      changes.push(changeOf(HEADER, copyOf(bytes, keyFrom, headerFrom), value));
+    }
+    return changes;
   }
 
   /** Returns the version of `key` written at `revision`, or null if it is not stored here. */
@@ -127,10 +146,14 @@ export class ChangeMemory {
     return null;
   }
 
-  /** Decodes a change. The result points into the slab, so the slab is marked as lent and is never reused. */
-  #versionAt(address: number, ref: ChangeRef): Version {
+  /** Like `locate`, but marks the slab as lent, so that it is never reused. */
+  #lendChange(address: number, ref: ChangeRef): void {
     this.locate(address, ref);
     (this.#slabs[Math.floor(address / ADDRESSES_PER_SLAB)] as Slab).isLent = true;
+  }
+
+  #versionAt(address: number, ref: ChangeRef): Version {
+    this.#lendChange(address, ref);
     const { bytes, keyFrom, headerFrom, to } = ref;
     return decodeRecord(bytes.toString("latin1", keyFrom, headerFrom), bytes, this.#location, headerFrom, to);
   }
@@ -167,3 +190,4 @@ export class ChangeMemory {
 }
 
 const REF = new ChangeRef();
+const HEADER = new RecordHeader();

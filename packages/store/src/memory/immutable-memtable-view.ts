@@ -1,7 +1,6 @@
 import { ChangeRef } from "../record/change-ref.js";
 import type { ChangeMemory } from "./change-memory.js";
 import { compareKeyRefs } from "./sort-by-key.js";
-import type { Version } from "../record/version.js";
 import type { SortedSlots } from "./sorted-slots.js";
 
 const FIRST_KEY = Buffer.alloc(0);
@@ -30,21 +29,14 @@ export class ImmutableMemtableView {
     return this.#address !== undefined;
   }
 
-  /** Returns the current version and advances. */
-  take(): Version {
-    const version = this.#changes.version(this.#address ?? 0);
-    this.pass();
-    return version;
-  }
-
-  /** Advances to the next version without decoding the current one. */
+  /** Advances. */
   pass(): void {
     this.#address = this.#addresses.next().value ?? undefined;
     if (this.#address !== undefined) this.#changes.locate(this.#address, this.ref);
   }
 
-  *versions(): Generator<Version, void, void> {
-    while (this.hasMore) yield this.take();
+  *changes(): Generator<ChangeRef, void, void> {
+    for (; this.hasMore; this.pass()) yield this.ref;
   }
 }
 
@@ -52,12 +44,13 @@ export class ImmutableMemtableView {
 export function* merged(
   newer: ImmutableMemtableView,
   older: ImmutableMemtableView,
-): Generator<Version, void, void> {
+): Generator<ChangeRef, void, void> {
   while (newer.hasMore && older.hasMore) {
     const order = compareKeyRefs(newer.ref, older.ref);
-    if (order === 0) older.pass();
-    yield order > 0 ? older.take() : newer.take();
+    yield order > 0 ? older.ref : newer.ref;
+    if (order >= 0) older.pass();
+    if (order <= 0) newer.pass();
   }
-  yield* newer.versions();
-  yield* older.versions();
+  yield* newer.changes();
+  yield* older.changes();
 }

@@ -13,39 +13,21 @@ import type { Memtable } from "./memtable.js";
 const OMITTED = Buffer.alloc(VARINT_BYTES_MAX);
 const FIRST_KEY = Buffer.alloc(0);
 
-/** Produces the table entries for a memtable's latest versions, in key order. */
-export class LatestEntries implements EntrySource {
-  readonly countMax: number;
+/** A reusable table entry for a key's latest version. */
+export class LatestEntry {
   readonly offsets = new EntryOffsets();
   bytes: Buffer = Buffer.alloc(0);
-  readonly from = 0;
-  readonly #changes: ChangeMemory;
-  readonly #slots: SortedSlots;
-  readonly #ascending: SlotCursor;
   readonly #inlineValueBytesMax: number;
-  readonly #change = new ChangeRef();
 
-  constructor({ changes, slots }: Memtable, inlineValueBytesMax: number) {
-    this.countMax = slots.size;
-    this.#changes = changes;
-    this.#slots = slots;
-    this.#ascending = slots.ascending(FIRST_KEY, null);
+  constructor(inlineValueBytesMax: number) {
     this.#inlineValueBytesMax = inlineValueBytesMax;
-  }
-
-  next(): boolean {
-    const slot = this.#ascending.next();
-    if (slot < 0) return false;
-    this.#changes.locate(this.#slots.address(slot), this.#change);
-    this.#write(this.#change);
-    return true;
   }
 
   /**
    * Encodes a change as the current entry, over the previous one. The entry omits the stamp (the change's time and
    * author) and a large value, both of which stay in the history.
    */
-  #write({ bytes: source, keyFrom, headerFrom, valueFrom, to }: ChangeRef): void {
+  write({ bytes: source, keyFrom, headerFrom, valueFrom, to }: ChangeRef): void {
     const isInline = to - valueFrom <= this.#inlineValueBytesMax;
     const headerTo = endBeforeStamp(source, headerFrom, valueFrom);
     const valueBytes = isInline ? to - valueFrom : writeOmitted(OMITTED, 0, to - valueFrom);
@@ -69,5 +51,31 @@ export class LatestEntries implements EntrySource {
       markValueElsewhere(bytes, offsets.keyTo);
       copyBytes(OMITTED, 0, valueBytes, bytes, offsets.to - valueBytes);
     }
+  }
+}
+
+/** Produces the table entries for a memtable's latest versions, in key order. */
+export class LatestEntries extends LatestEntry implements EntrySource {
+  readonly countMax: number;
+  readonly from = 0;
+  readonly #changes: ChangeMemory;
+  readonly #slots: SortedSlots;
+  readonly #ascending: SlotCursor;
+  readonly #change = new ChangeRef();
+
+  constructor({ changes, slots }: Memtable, inlineValueBytesMax: number) {
+    super(inlineValueBytesMax);
+    this.countMax = slots.size;
+    this.#changes = changes;
+    this.#slots = slots;
+    this.#ascending = slots.ascending(FIRST_KEY, null);
+  }
+
+  next(): boolean {
+    const slot = this.#ascending.next();
+    if (slot < 0) return false;
+    this.#changes.locate(this.#slots.address(slot), this.#change);
+    this.write(this.#change);
+    return true;
   }
 }

@@ -4,6 +4,7 @@ import { ImmutableMemtableView, merged } from "./immutable-memtable-view.js";
 import { CHANGE_OVERHEAD_BYTES, ChangeMemory } from "./change-memory.js";
 import type { PlacedPut } from "./change-memory.js";
 import { invariant } from "../bytes/errors.js";
+import type { ChangeRef } from "../record/change-ref.js";
 import type { NextVersion, Predecessor } from "../record/predecessor.js";
 import { SortedSlots } from "./sorted-slots.js";
 import { MemtableScan } from "./memtable-scan.js";
@@ -174,10 +175,11 @@ export class Memtables {
     if (flushedMemtable?.reuse() === true) this.#spare = flushedMemtable;
   }
 
-  /** Yields the versions in memory from `revision` on, oldest first. No write may happen during the iteration. */
-  *since(revision: number): Generator<Version, void, void> {
-    if (this.#immutable !== null) yield* this.#immutable.changes.since(revision);
-    yield* this.#active.changes.since(revision);
+  /** The changes in memory, oldest first. */
+  get changes(): ChangeMemory[] {
+    return this.#immutable === null
+      ? [this.#active.changes]
+      : [this.#immutable.changes, this.#active.changes];
   }
 
   /** Returns the version that a key got at `revision`, or null if that version is not in memory. */
@@ -193,11 +195,11 @@ export class Memtables {
     return new MemtableScan(memtables, { start: asBuffer(range.start), end }, order);
   }
 
-  /** Iterates over a point-in-time view of the latest versions in key order. */
-  immutableView(): Iterator<Version, void, void> {
+  /** Iterates over a point-in-time view of the latest changes in key order. */
+  immutableView(): Iterator<ChangeRef, void, void> {
     const active = new ImmutableMemtableView(this.#active);
     return this.#immutable === null
-      ? active.versions()
+      ? active.changes()
       : merged(active, new ImmutableMemtableView(this.#immutable));
   }
 }

@@ -1,146 +1,215 @@
-import type { EmptyRevisions } from "../check/empty-revisions.js";
+import { NO_BYTES, asBuffer, simulator, tunable } from "@raftkv/base";
+import type { KeyRange } from "@raftkv/base";
+import { nextTurn } from "@raftkv/base/timers";
 import { RevisionTally } from "../check/revision-tally.js";
+import { isUnreadable } from "../disk/level/level-failure.js";
 import { changeOf } from "../record/key-value.js";
 import type { Change } from "../record/key-value.js";
-import type { ScanSource } from "../memory/latest-scan.js";
-import { decodeRecord } from "../record/record.js";
-import { changesIn, userKeyOf } from "../record/record-keys.js";
+import { RecordHeader, damaged } from "../record/record.js";
+import { RecordRef, cursorOver } from "../record/record-cursor.js";
+import type { RecordCursor } from "../record/record-cursor.js";
+import { CHANGE_PREFIX_BYTES, changesIn } from "../record/record-keys.js";
+import type { StoreParts } from "../store-parts.js";
+import { copyOf } from "../tables/entries.js";
+import { compareKeys } from "../tables/key-order.js";
 
-const CHANGES_PER_TURN = 256;
+/** Visiting this many changes takes about a millisecond (C5). */
+const CHANGES_PER_TURN = tunable(2_048, [2, 16]);
+/** LevelDB's iterator takes six times as long for each. */
+const ITERATED_PER_TURN = 256;
 /** Each read takes an event-loop turn, so a longer list reads more at once. */
 const READ_AHEAD_BYTES = 256 * 1024;
 const READ_AHEAD_BYTES_MAX = 2 * 1024 * 1024;
-/** A revision with more changes than this is read from LevelDB, because reading from memory never yields (C5). */
-const UNWRITTEN_CHANGES_MAX = 4_096;
+/** A change outside the range counts this much towards the limits, since it costs little time and no memory. */
+const SKIPPED_WEIGHT = 1 / 16;
 
-type ChangesSource = ScanSource & { readonly emptyRevisions: EmptyRevisions; readonly floor: number };
+type ChangesSource = Pick<StoreParts, "database" | "emptyRevisions" | "memtables"> & {
+  readonly floor: number;
+};
 
-/** A list ends after the first revision that reaches one of these limits. */
+/** A list ends after the first revision that reaches one of these limits, or earlier. */
 export interface ChangesLimit {
   readonly maxChanges: number;
   /** The limit on the total size of keys and values. */
   readonly maxBytes: number;
   /** Allows the list to start at the compaction floor, as etcd's watches do. The default requires a later start. */
   readonly fromFloor?: boolean;
+  /** Lists only the changes of these keys. */
+  readonly range?: KeyRange | undefined;
+  /** Ends the list before a revision that exceeds a limit, even if that is the first. */
+  readonly isStrict?: boolean;
 }
 
 export interface ChangeList {
   /** The changes of complete revisions, ordered by revision and then by their index within it (`sub`). */
   readonly changes: readonly Change[];
+  /** The number of changes that lie outside the range. */
+  readonly skipped: number;
   /** The revision at which to continue. It is the current revision plus 1 if there are no more changes yet. */
   readonly nextRevision: number;
 }
 
 /**
- * Lists the changes from `fromRevision` up to the current `revision`. A call reads from LevelDB or, if LevelDB does not
- * have `fromRevision` yet, from memory. It never combines the two sources.
+ * Lists the changes from revision `from` up to `last`. A call reads one source: the memtables if they have `from`, and
+ * otherwise LevelDB's table files, which have everything older, because a flush makes the changes durable first (S2).
  */
 export async function listChanges(
   source: ChangesSource,
-  fromRevision: number,
-  revision: number,
+  from: number,
+  last: number,
   limit: ChangesLimit,
 ): Promise<ChangeList> {
-  const { queue } = source;
-  if (fromRevision > queue.writtenRevision) {
-    const unwritten = unwrittenChanges(source, fromRevision, revision, limit);
-    if (unwritten !== null) return unwritten;
-    await queue.drained();
-  }
-  return writtenChanges(source, fromRevision, Math.min(revision, queue.writtenRevision), limit);
-}
-
-/** Lists the changes from memory. Returns null if a revision has too many changes for that. */
-function unwrittenChanges(
-  source: ScanSource,
-  fromRevision: number,
-  revision: number,
-  limit: ChangesLimit,
-): ChangeList | null {
-  const list = new WholeRevisions(limit);
-  for (const version of source.memtables.since(fromRevision)) {
-    // Higher revisions belong to an entry that is still being written, and must stay invisible.
-    if (version.modRevision > revision) break;
-    if (version.sub >= UNWRITTEN_CHANGES_MAX) return null;
-    if (!list.add(changeOf(version, Buffer.from(version.key, "latin1")))) return list.cut();
-  }
-  return { changes: list.changes, nextRevision: Math.max(revision + 1, fromRevision) };
-}
-
-async function writtenChanges(
-  source: ChangesSource,
-  fromRevision: number,
-  revision: number,
-  limit: ChangesLimit,
-): Promise<ChangeList> {
-  const { database } = source;
-  const list = new WholeRevisions(limit);
-  // The tally throws if a change that must exist is missing from LevelDB (S13).
-  const tally = new RevisionTally(fromRevision, source);
-  const iterator = database.iterator({
-    ...changesIn(fromRevision, revision + 1),
-    reverse: false,
-    highWaterMarkBytes: Math.min(Math.max(READ_AHEAD_BYTES, limit.maxBytes >> 2), READ_AHEAD_BYTES_MAX),
-  });
+  const { database, memtables } = source;
+  if (from > memtables.flushedRevision) return listFromMemory(source, from, last, limit);
+  const to = Math.min(last, memtables.flushedRevision) + 1;
+  const highWaterMarkBytes = Math.min(Math.max(READ_AHEAD_BYTES, limit.maxBytes >> 2), READ_AHEAD_BYTES_MAX);
+  const range = { ...changesIn(from, to), reverse: false, highWaterMarkBytes };
   try {
-    for (;;) {
-      const records = await iterator.nextv(CHANGES_PER_TURN);
-      if (records.length === 0) {
-        tally.end(revision);
-        list.end();
-        return { changes: list.changes, nextRevision: revision + 1 };
-      }
-      for (const [recordKey, record] of records) {
-        // A small copy comes from a pool, and takes far less memory than the record's own buffer.
-        const key = Buffer.from(userKeyOf(recordKey));
-        const version = decodeRecord(key.toString("latin1"), record, database.location);
-        tally.add(version.modRevision, version.sub, record[0] ?? 0);
-        if (!list.add(changeOf(version, key))) return list.cut();
+    const cursor = await database.tableChanges?.(range);
+    if (cursor !== undefined) return await listStored(source, cursor, { from, to }, limit);
+  } catch (error) {
+    // A compaction may have removed a table. LevelDB is asked instead, and so it decides what is damaged (S24).
+    if (isUnreadable(error)) throw error;
+  }
+  return listStored(
+    source,
+    cursorOver(database.iterator(range), () => ITERATED_PER_TURN),
+    { from, to },
+    limit,
+  );
+}
+
+async function listFromMemory(
+  { database, memtables }: ChangesSource,
+  from: number,
+  last: number,
+  limit: ChangesLimit,
+): Promise<ChangeList> {
+  const list = new WholeRevisions(limit, database.location);
+  const record = new RecordRef();
+  const memories = memtables.changes;
+  for (const memory of memories) {
+    for (const { bytes, recordKeyFrom, headerFrom, to } of memory.since(from)) {
+      const { modRevision } = list.read(record.set(bytes, recordKeyFrom, headerFrom, bytes, headerFrom, to));
+      // Higher revisions may belong to an entry that is still being written, and must stay invisible.
+      if (modRevision > last) break;
+      if (!list.add(record)) return list.cut();
+      if (!list.needsTurn) continue;
+      simulator?.mark("a list of changes pauses in the memtables");
+      // A flush may drop the memtables meanwhile.
+      for (const lent of memories) lent.lend();
+      await nextTurn();
+    }
+  }
+  return list.end(Math.max(last + 1, from));
+}
+
+async function listStored(
+  source: ChangesSource,
+  cursor: RecordCursor,
+  { from, to }: { readonly from: number; readonly to: number },
+  limit: ChangesLimit,
+): Promise<ChangeList> {
+  const list = new WholeRevisions(limit, source.database.location);
+  // The tally throws if a change that must exist is missing (S13).
+  const tally = new RevisionTally(from, source);
+  try {
+    while (await cursor.load()) {
+      for (let record = cursor.next(); record !== null; record = cursor.next()) {
+        const { modRevision, sub } = list.read(record);
+        tally.add(modRevision, sub, record.bytes[record.from] ?? 0);
+        if (!list.add(record)) return list.cut();
+        if (list.needsTurn) await nextTurn();
       }
     }
+    tally.end(to - 1);
+    return list.end(to);
   } finally {
-    await iterator.close();
+    await cursor.close();
   }
 }
 
 /** Collects changes and sorts each revision by `sub`, since LevelDB returns a revision's changes in key order. */
 class WholeRevisions {
-  readonly changes: Change[] = [];
+  readonly #changes: Change[] = [];
   readonly #limit: ChangesLimit;
+  readonly #start: Buffer;
+  readonly #end: Buffer | null;
+  readonly #location: string;
+  readonly #header = new RecordHeader();
+  #skipped = 0;
   #bytes = 0;
-  /** The index in `changes` at which the last revision starts. */
-  #lastRevisionFrom = 0;
+  /** The revision of the last change, and the index in `#changes` at which that revision starts. */
+  #revision = 0;
+  #revisionFrom = 0;
 
-  constructor(limit: ChangesLimit) {
+  constructor(limit: ChangesLimit, location: string) {
     this.#limit = limit;
+    this.#start = asBuffer(limit.range?.start ?? NO_BYTES);
+    this.#end = limit.range?.end ? asBuffer(limit.range.end) : null;
+    this.#location = location;
   }
 
-  /** Returns false, and adds nothing, if the change begins a new revision and the limit is reached. */
-  add(change: Change): boolean {
-    const { changes } = this;
-    const last = changes.at(-1);
-    if (last !== undefined && last.revision !== change.revision) {
-      this.end();
-      const { maxChanges, maxBytes } = this.#limit;
-      if (changes.length >= maxChanges || this.#bytes >= maxBytes) return false;
+  get needsTurn(): boolean {
+    return (this.#changes.length + this.#skipped) % CHANGES_PER_TURN === 0;
+  }
+
+  /** Decodes the header of the change that `add` gets next. @throws {StoreCorruptError} it is malformed. */
+  read({ key, keyFrom, keyTo, bytes, from, to }: RecordRef): RecordHeader {
+    const fault = this.#header.read(bytes, from, to);
+    if (fault === null) return this.#header;
+    throw damaged(this.#location, key.toString("latin1", keyFrom + CHANGE_PREFIX_BYTES, keyTo), fault);
+  }
+
+  /** Returns false, and adds nothing, if the list has to end before the change. */
+  add({ key, keyFrom, keyTo, bytes, to }: RecordRef): boolean {
+    const header = this.#header;
+    const { isStrict, maxBytes, maxChanges } = this.#limit;
+    const count = this.#changes.length + this.#skipped * SKIPPED_WEIGHT;
+    const isFull = count > 0 && (count >= maxChanges || this.#bytes >= maxBytes);
+    if (header.modRevision !== this.#revision) {
+      if (isFull) return false;
+      this.#sortRevision();
+      this.#revision = header.modRevision;
+    } else if (isFull && isStrict === true) {
+      this.#changes.length = this.#revisionFrom;
+      this.#revision -= 1;
+      return false;
     }
-    changes.push(change);
-    this.#bytes += change.key.length + change.value.length;
+    const start = this.#start;
+    const end = this.#end;
+    const userKeyFrom = keyFrom + CHANGE_PREFIX_BYTES;
+    const size = keyTo - userKeyFrom + to - header.valueFrom;
+    if (
+      compareKeys(key, userKeyFrom, keyTo, start, 0, start.length) < 0 ||
+      (end !== null && compareKeys(key, userKeyFrom, keyTo, end, 0, end.length) >= 0)
+    ) {
+      this.#skipped += 1;
+      this.#bytes += size * SKIPPED_WEIGHT;
+      return true;
+    }
+    this.#changes.push(
+      changeOf(header, copyOf(key, userKeyFrom, keyTo), copyOf(bytes, header.valueFrom, to)),
+    );
+    this.#bytes += size;
     return true;
-  }
-
-  /** Must be called after the last change of a revision. */
-  end(): void {
-    const { changes } = this;
-    if (changes.length - this.#lastRevisionFrom > 1) {
-      const sortedChanges = changes.splice(this.#lastRevisionFrom).sort((a, b) => a.sub - b.sub);
-      for (const change of sortedChanges) changes.push(change);
-    }
-    this.#lastRevisionFrom = changes.length;
   }
 
   /** Returns the list after `add` has refused a change. */
   cut(): ChangeList {
-    return { changes: this.changes, nextRevision: (this.changes.at(-1)?.revision ?? 0) + 1 };
+    return this.end(this.#revision + 1);
+  }
+
+  end(nextRevision: number): ChangeList {
+    this.#sortRevision();
+    return { changes: this.#changes, skipped: this.#skipped, nextRevision };
+  }
+
+  #sortRevision(): void {
+    const changes = this.#changes;
+    if (changes.length - this.#revisionFrom > 1)
+      for (const change of changes.splice(this.#revisionFrom).sort((a, b) => a.sub - b.sub))
+        changes.push(change);
+    this.#revisionFrom = changes.length;
   }
 }

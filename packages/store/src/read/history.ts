@@ -23,10 +23,14 @@ export class History {
     this.#latest = latest;
   }
 
-  /** Returns the key's newest version at or below `revision`, starting from `latest`, or null if there is none. */
-  at(latest: Version, key: Buffer, revision: number): Version | null {
+  /**
+   * Returns the key's newest version at or below `revision`, starting from `latest`, or null if there is none.
+   * `onStep` gets each newer version on the way.
+   */
+  at(latest: Version, key: Buffer, revision: number, onStep?: (from: Version) => void): Version | null {
     let version = latest;
     while (version.modRevision > revision) {
+      onStep?.(version);
       const olderRevision = stepBack(version, revision);
       // If version 1, which created the key, is newer than `revision`, the key did not exist at `revision`. Return
       // without reading the deletion before version 1, which may have been garbage-collected (S4).

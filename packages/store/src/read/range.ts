@@ -6,6 +6,8 @@ import { LatestScan } from "../memory/latest-scan.js";
 import type { ScanSource } from "../memory/latest-scan.js";
 import type { Order } from "../memory/memtable-scan.js";
 import type { ScannedKey } from "../memory/scanned-key.js";
+import { PastVersions } from "./past-versions.js";
+import type { PastSource } from "./past-versions.js";
 import { RangeValues, VALUES_AT_ONCE } from "./range-values.js";
 import { isTimeLeft } from "./scan-turns.js";
 import { isDeletion } from "../record/version.js";
@@ -60,9 +62,14 @@ export interface RangeList extends RangeSummary {
   readonly entries: KeyValueList;
 }
 
+/** Whether a read's result is just the number of keys in its range. A budget of `skips` depends on the way there (F1). */
+export function isPlainCount(query: RangeQuery): boolean {
+  return query.countOnly === true && query.skips === undefined && matcherOf(query) === null;
+}
+
 /** Reads a range at `revision` without blocking writes. `onFound` receives the latest version of each key. */
 export async function readRange(
-  source: RangeSource,
+  source: RangeSource & PastSource,
   query: RangeQuery,
   revision: number,
   onFound: ((found: ScannedKey) => void) | null = null,
@@ -82,6 +89,7 @@ export async function readRange(
       reader.step(scan);
       while (!reader.complete()) await scan.nextTurn();
       if (reader.isFull) return { revision, entries, more: true, count: null };
+      if (reader.past?.isListDue === true) await reader.past.list();
     }
     return { revision, entries, more: false, count: reader.count };
   } finally {
@@ -101,7 +109,10 @@ class RangeReader {
   count = 0;
   /** True once a limit has ended the read. */
   isFull = false;
-  readonly #source: RangeSource;
+  /** Is made for the first key that has changed since the revision. */
+  past: PastVersions | null = null;
+  readonly #source: RangeSource & PastSource;
+  readonly #range: KeyRange;
   readonly #revision: number;
   readonly #onFound: ((found: ScannedKey) => void) | null;
   readonly #matches: ((metadata: KeyMetadata) => boolean) | null;
@@ -119,7 +130,7 @@ class RangeReader {
   #bytes = 0;
 
   constructor(
-    source: RangeSource,
+    source: RangeSource & PastSource,
     query: RangeQuery,
     revision: number,
     onFound: ((found: ScannedKey) => void) | null,
@@ -128,6 +139,7 @@ class RangeReader {
     this.#matches = matcherOf(query);
     this.entries = new KeyValueList(query.keysOnly !== true && this.#matches === null);
     this.#source = source;
+    this.#range = query.range;
     this.#revision = revision;
     this.#onFound = onFound;
     this.values = new RangeValues(source, this.entries);
@@ -143,14 +155,17 @@ class RangeReader {
     while (scan.isAtKey) {
       const { at } = scan;
       const hasChangedSince = at.header.modRevision > this.#revision;
-      const isAdded = this.#take(at, hasChangedSince ? aliveAt(this.#source, at, this.#revision) : null);
+      const past = hasChangedSince
+        ? (this.past ??= new PastVersions(this.#source, this.#range, this.#revision))
+        : null;
+      const isAdded = this.#take(at, past?.of(at) ?? null);
       // Sizes are normally checked against `maxBytes` once per group. A past value is checked at once, so that a group
       // cannot pile up many large values in memory.
       const endsGroup = hasChangedSince || this.entries.length - this.#completeCount >= this.#groupKeysMax;
       if ((endsGroup && !this.complete()) || this.isFull) return scan.endStep();
       if (isAdded) this.#onFound?.(at);
       // The group's values, or the way back to a past version, may have waited for the disk (C5).
-      if (endsGroup && !isTimeLeft()) return scan.endStep();
+      if (endsGroup && (past?.isListDue === true || !isTimeLeft())) return scan.endStep();
       scan.advance();
     }
   }

@@ -1,4 +1,4 @@
-import type { Version } from "./version.js";
+import type { RecordHeader } from "./record.js";
 
 export interface KeyValue {
   readonly key: Uint8Array;
@@ -30,24 +30,11 @@ export interface Change {
   readonly previousRevision: number;
 }
 
-/** An empty view of a record would keep that record in memory, and a revision may have 100,000 deletions. */
-const NO_VALUE = Buffer.alloc(0);
-
-/** Converts a version, whose value must be in memory, to a `Change`. */
-export function changeOf(version: Version, key: Uint8Array): Change {
-  const { modRevision, sub, createRevision, lease, source, valueStart, valueEnd } = version;
+export function changeOf(header: RecordHeader, key: Uint8Array, value: Uint8Array): Change {
+  const { modRevision: revision, sub, createRevision, version, lease } = header;
   // Use the version number to tell whether the key existed, because it is the same on all replicas. `previous` is not:
   // it may point to a deletion on one replica, and be 0 on another that has garbage-collected the deletion.
-  const existed = version.version !== 1;
-  return {
-    revision: modRevision,
-    sub,
-    kind: version.version === 0 ? "delete" : "put",
-    key,
-    value: valueStart === valueEnd ? NO_VALUE : source.subarray(valueStart, valueEnd),
-    createRevision,
-    version: version.version,
-    lease,
-    previousRevision: existed ? version.previous : 0,
-  };
+  const previousRevision = version === 1 ? 0 : header.previous;
+  const kind = version === 0 ? "delete" : "put";
+  return { revision, sub, kind, key, value, createRevision, version, lease, previousRevision };
 }

@@ -22,7 +22,7 @@ export interface RecordRange {
   readonly lt: Buffer;
 }
 
-const MARKED = 0x82;
+export const MARKED = 0x82;
 /**
  * A placeholder value for records that need only a key. The value is one byte rather than empty, because classic-level
  * 3.0 leaks 32 bytes for each empty value. Stores written by earlier releases still contain empty placeholders.

@@ -3,10 +3,14 @@ import { SNAPSHOT_HEAD_FORMAT, decodeCheckpoint } from "../checkpoint/checkpoint
 import type { Checkpoint } from "../checkpoint/checkpoint-file.js";
 import { StoreCorruptError } from "../bytes/errors.js";
 import { compareKeys } from "../tables/key-order.js";
-import { SnapshotDamagedError, decodeChunk, eachRecord } from "./snapshot-chunk.js";
+import {
+  SnapshotDamagedError,
+  decodeChunk,
+  decodeEnd,
+  eachRecord,
+  isSnapshotKind,
+} from "./snapshot-chunk.js";
 import type { ChunkKind } from "./snapshot-chunk.js";
-import { decodeEnd } from "./snapshot-reader.js";
-import { isSnapshotKind } from "./snapshot-records.js";
 
 type TakeRecord = (key: Buffer, value: Buffer) => void;
 

@@ -2,6 +2,8 @@ import { tunable } from "@raftkv/base";
 import { crc32 } from "raft-ts/internal/crc";
 import { readUint32, writeUint32 } from "raft-ts/internal/uint32";
 import { StoreError } from "../bytes/errors.js";
+import type { RecordRef } from "../record/record-cursor.js";
+import { ATTACHED, CHANGE, LATEST } from "../record/record-keys.js";
 import { copyBytes, withCapacity } from "../tables/entries.js";
 import { hex } from "../tables/table-format.js";
 
@@ -93,10 +95,10 @@ export class RecordsBody {
     this.#used = 0;
   }
 
-  add(key: Buffer, value: Buffer): void {
-    const at = this.#reserve(key.length, value.length);
-    this.#bytes.set(key, at);
-    this.#bytes.set(value, at + key.length);
+  add({ key, keyFrom, keyTo, bytes, from, to }: RecordRef): void {
+    const at = this.#reserve(keyTo - keyFrom, to - from);
+    copyBytes(key, keyFrom, keyTo, this.#bytes, at);
+    copyBytes(bytes, from, to, this.#bytes, at + keyTo - keyFrom);
   }
 
   /** Adds a record whose key is at [keyFrom, keyTo), and whose value follows up to `to`. */
@@ -166,6 +168,26 @@ export function eachRecord(body: Buffer, take: (keyFrom: number, keyTo: number, 
     take(keyStart, valueStart, end);
     at = end;
   }
+}
+
+/** Whether a snapshot holds the records whose keys start with this byte. */
+export function isSnapshotKind(kind: number | undefined): boolean {
+  return kind === ATTACHED || kind === CHANGE || kind === LATEST;
+}
+
+const END_BYTES = 8 + 32;
+
+/** Encodes the end chunk's body: the record count (8 bytes) and the SHA-256 of all earlier chunks. */
+export function encodeEnd(records: number, digest: Buffer): Buffer {
+  const body = Buffer.allocUnsafe(END_BYTES);
+  body.writeBigUInt64LE(BigInt(records), 0);
+  body.set(digest, 8);
+  return body;
+}
+
+export function decodeEnd(body: Buffer): { readonly records: number; readonly digest: Buffer } | null {
+  if (body.length !== END_BYTES) return null;
+  return { records: Number(body.readBigUInt64LE(0)), digest: body.subarray(8) };
 }
 
 function seal(kind: ChunkKind, number: number, chunk: Buffer, isStamped: boolean): Buffer {

@@ -3,7 +3,7 @@ import { SNAPSHOT_HEAD_FORMAT, encodeCheckpoint } from "../checkpoint/checkpoint
 import { asError, invariant } from "../bytes/errors.js";
 import type { Metadata } from "../checkpoint/metadata.js";
 import type { Position } from "../record/position.js";
-import { CHUNK_BYTES_TARGET, encodeChunk } from "./snapshot-chunk.js";
+import { CHUNK_BYTES_TARGET, encodeChunk, encodeEnd } from "./snapshot-chunk.js";
 import { SnapshotRecords } from "./snapshot-records.js";
 import type { SnapshotSource } from "./snapshot-records.js";
 
@@ -151,19 +151,4 @@ export class SnapshotReader {
       this.#isStamped,
     );
   }
-}
-
-const END_BYTES = 8 + 32;
-
-/** Encodes the end chunk's body: the record count (8 bytes) and the SHA-256 of all earlier chunks. */
-function encodeEnd(records: number, digest: Buffer): Buffer {
-  const body = Buffer.allocUnsafe(END_BYTES);
-  body.writeBigUInt64LE(BigInt(records), 0);
-  body.set(digest, 8);
-  return body;
-}
-
-export function decodeEnd(body: Buffer): { readonly records: number; readonly digest: Buffer } | null {
-  if (body.length !== END_BYTES) return null;
-  return { records: Number(body.readBigUInt64LE(0)), digest: body.subarray(8) };
 }

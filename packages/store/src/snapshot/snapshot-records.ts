@@ -2,40 +2,29 @@
 // and the memtables have each key's latest version (`LATEST`).
 import { tunable } from "@raftkv/base";
 import { nextTurn } from "@raftkv/base/timers";
-import type { Database, DatabaseIterator, LatestRecords } from "../disk/database.js";
+import type { Database, LatestRecords } from "../disk/database.js";
 import type { EmptyRevisions } from "../check/empty-revisions.js";
 import { RecordsAudit } from "../check/records-audit.js";
 import { SpillFile } from "../check/spill-file.js";
 import type { FileSystem } from "../disk/file-system.js";
 import type { WriteQueue } from "../disk/write-queue.js";
 import type { Position } from "../record/position.js";
-import { FOLLOWED, encodeLatest, withoutStamp } from "../record/record.js";
-import {
-  ALL_ATTACHED,
-  ALL_LATEST,
-  ATTACHED,
-  CHANGE,
-  LATEST,
-  LATEST_BEGIN,
-  latestKey,
-} from "../record/record-keys.js";
+import { FOLLOWED, withoutStamp } from "../record/record.js";
+import { ALL_ATTACHED, ALL_LATEST, CHANGE, LATEST_BEGIN } from "../record/record-keys.js";
 import type { Memtables } from "../memory/memtable.js";
-import type { Version } from "../record/version.js";
+import { LatestEntry } from "../memory/latest-entries.js";
+import type { ChangeRef } from "../record/change-ref.js";
+import { cursorOver } from "../record/record-cursor.js";
+import type { RecordCursor, RecordRef } from "../record/record-cursor.js";
 import { compareKeys } from "../tables/key-order.js";
-import { CHUNK_BYTES_TARGET, RecordsBody } from "./snapshot-chunk.js";
+import { CHUNK_BYTES_TARGET, RecordsBody, isSnapshotKind } from "./snapshot-chunk.js";
 
 /** This range also contains `BARRIER_KEY`, which `isSnapshotKind` filters out. */
 const LEVEL_RANGE = { gte: ALL_ATTACHED.gte, lt: LATEST_BEGIN, reverse: false } as const;
 /** Skipping this many removals blocks the event loop for about a millisecond (C5). */
 const REMOVALS_PER_TURN = 4_096;
+const READ_BYTES = 4 * CHUNK_BYTES_TARGET;
 const RECORDS_PER_CHUNK_MAX = tunable(4_096, [8, 64]);
-
-/** Whether a snapshot holds the records whose keys start with this byte. */
-export function isSnapshotKind(kind: number | undefined): boolean {
-  return kind === ATTACHED || kind === CHANGE || kind === LATEST;
-}
-
-type SnapshotRecord = readonly [key: Buffer, record: Buffer];
 
 export interface SnapshotSource {
   readonly database: Database;
@@ -54,22 +43,18 @@ export interface SnapshotSource {
  * still in the memtables. A missing record causes an error, so that the loss cannot spread to other replicas (S13).
  */
 export class SnapshotRecords {
-  readonly #inlineValueBytesMax: number;
   readonly #isStamped: boolean;
 
   // A snapshot begins with LevelDB's records.
-  readonly #level: Promise<DatabaseIterator>;
-  #levelRecords: readonly SnapshotRecord[] = [];
-  #nextLevelRecord = 0;
-  /** The next records are read while these are audited and copied. */
-  #readAhead: Promise<readonly SnapshotRecord[]> | null = null;
+  readonly #level: Promise<RecordCursor>;
   #hasLevelEnded = false;
 
   // The latest versions follow, merged from the tables and the memtables.
   readonly #tables: LatestRecords;
   #skippedRemovals = 0;
-  readonly #inMemory: Iterator<Version, void, void>;
-  #nextInMemory: { readonly key: Buffer; readonly version: Version } | null = null;
+  readonly #inMemory: Iterator<ChangeRef, void, void>;
+  readonly #nextInMemory: LatestEntry;
+  #hasMemoryEnded = false;
 
   readonly #audit: RecordsAudit;
   readonly #spillFile: SpillFile;
@@ -87,17 +72,18 @@ export class SnapshotRecords {
     const { location } = database;
     this.#spillFile = new SpillFile(source.fileSystem, location);
     this.#audit = new RecordsAudit({ ...source.position }, source.emptyRevisions, location, this.#spillFile);
-    const range = { ...LEVEL_RANGE, highWaterMarkBytes: CHUNK_BYTES_TARGET };
+    const range = { ...LEVEL_RANGE, highWaterMarkBytes: READ_BYTES };
     // All three views show the same moment (S10), because LevelDB gets no later entry until its view is taken.
     this.#level = source.queue.betweenWrites(
-      async () => database.scanChanges?.(range) ?? database.iterator(range),
+      async () =>
+        database.scanChanges?.(range) ?? cursorOver(database.iterator(range), () => RECORDS_PER_CHUNK_MAX),
     );
     // The first read reports the error.
     this.#level.catch(() => undefined);
     this.#tables = database.latest({ ...ALL_LATEST, reverse: false, isLong: true });
     this.#inMemory = memtables.immutableView();
     this.#isStamped = source.isStamped;
-    this.#inlineValueBytesMax = inlineValueBytesMax;
+    this.#nextInMemory = new LatestEntry(inlineValueBytesMax);
     this.#advanceInMemory();
   }
 
@@ -123,7 +109,6 @@ export class SnapshotRecords {
 
   async close(): Promise<void> {
     try {
-      await this.#readAhead?.catch(() => undefined);
       const level = await this.#level.catch(() => null);
       await level?.close();
     } finally {
@@ -133,10 +118,13 @@ export class SnapshotRecords {
 
   async #fill(): Promise<void> {
     await this.#audit.spill();
+    const level = await this.#level;
     while (this.#canTakeMore && !this.#hasLevelEnded) {
-      const levelRecord = this.#levelRecords[this.#nextLevelRecord++];
-      if (levelRecord === undefined) await this.#readLevel();
-      else this.#addFromLevel(levelRecord[0], levelRecord[1]);
+      const record = level.next();
+      if (record !== null) this.#addFromLevel(record);
+      else this.#hasLevelEnded = !(await level.load());
+      // Close early, because LevelDB cannot drop removed records while an iterator is open.
+      if (this.#hasLevelEnded) await level.close();
     }
     while (this.#canTakeMore) {
       if (!this.#tables.isLoaded) await this.#tables.load();
@@ -155,37 +143,31 @@ export class SnapshotRecords {
     return this.#chunkRecords < RECORDS_PER_CHUNK_MAX && this.#chunkBytes < CHUNK_BYTES_TARGET;
   }
 
-  async #readLevel(): Promise<void> {
-    const level = await this.#level;
-    this.#levelRecords = await (this.#readAhead ?? level.nextv(RECORDS_PER_CHUNK_MAX));
-    this.#nextLevelRecord = 0;
-    this.#hasLevelEnded = this.#levelRecords.length === 0;
-    // Close early, because LevelDB cannot drop removed records while an iterator is open.
-    if (this.#hasLevelEnded) return level.close();
-    this.#readAhead = level.nextv(RECORDS_PER_CHUNK_MAX);
-    // The next call reports the error.
-    this.#readAhead.catch(() => undefined);
-  }
-
-  #addFromLevel(key: Buffer, record: Buffer): void {
-    if (!isSnapshotKind(key[0])) return;
-    this.#audit.add(key, record);
-    // Clear the `FOLLOWED` flag, because earlier releases do not know it and must be able to read the snapshot.
-    if (key[0] === CHANGE) record[0] = (record[0] ?? 0) & ~FOLLOWED;
-    this.#body?.add(key, key[0] === CHANGE && !this.#isStamped ? withoutStamp(record) : record);
+  #addFromLevel(record: RecordRef): void {
+    const { key, keyFrom, keyTo, bytes, from, to } = record;
+    if (!isSnapshotKind(key[keyFrom])) return;
+    this.#audit.add(record);
     this.#chunkRecords += 1;
-    this.#chunkBytes += key.length + record.length;
+    this.#chunkBytes += keyTo - keyFrom + to - from;
+    if (key[keyFrom] === CHANGE) {
+      // Clear the `FOLLOWED` flag, because earlier releases do not know it and must be able to read the snapshot.
+      bytes[from] = (bytes[from] ?? 0) & ~FOLLOWED;
+      if (!this.#isStamped)
+        record.setWhole(key.subarray(keyFrom, keyTo), withoutStamp(bytes.subarray(from, to)));
+    }
+    this.#body?.add(record);
   }
 
   /** Adds the next latest version, or returns false at the end. The memtables win if the tables have the key too. */
   #addLatest(): boolean {
     const entry = this.#tables.current;
-    const inMemory = this.#nextInMemory;
+    const { bytes: inMemory, offsets: at } = this.#nextInMemory;
     if (entry !== null) {
       const { bytes, offsets } = entry;
       const { keyFrom, keyTo, to } = offsets;
-      const order =
-        inMemory === null ? -1 : compareKeys(bytes, keyFrom, keyTo, inMemory.key, 0, inMemory.key.length);
+      const order = this.#hasMemoryEnded
+        ? -1
+        : compareKeys(bytes, keyFrom, keyTo, inMemory, at.keyFrom, at.keyTo);
       if (order < 0) {
         this.#addJoined(bytes, keyFrom, keyTo, to);
         this.#tables.advance();
@@ -193,9 +175,8 @@ export class SnapshotRecords {
       }
       if (order === 0) this.#tables.advance();
     }
-    if (inMemory === null) return false;
-    const joined = Buffer.concat([inMemory.key, encodeLatest(inMemory.version, this.#inlineValueBytesMax)]);
-    this.#addJoined(joined, 0, inMemory.key.length, joined.length);
+    if (this.#hasMemoryEnded) return false;
+    this.#addJoined(inMemory, at.keyFrom, at.keyTo, at.to);
     this.#advanceInMemory();
     return true;
   }
@@ -209,8 +190,8 @@ export class SnapshotRecords {
   }
 
   #advanceInMemory(): void {
-    const version = this.#inMemory.next().value;
-    this.#nextInMemory =
-      version === undefined ? null : { key: latestKey(Buffer.from(version.key, "latin1")), version };
+    const change = this.#inMemory.next().value;
+    if (change === undefined) this.#hasMemoryEnded = true;
+    else this.#nextInMemory.write(change);
   }
 }

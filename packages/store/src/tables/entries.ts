@@ -84,6 +84,14 @@ export function copyBytes(source: Uint8Array, from: number, to: number, target: 
   for (; i < to; i++, next++) target[next] = source[i] ?? 0;
 }
 
+/** Copies bytes whose view would keep a large buffer in memory. A small copy comes from a pool. */
+export function copyOf(bytes: Buffer, from: number, to: number): Buffer {
+  if (from === to) return NO_BYTES;
+  const target = Buffer.allocUnsafe(to - from);
+  copyBytes(bytes, from, to, target, 0);
+  return target;
+}
+
 /** Returns `bytes` if it can take `more` bytes after `used`, otherwise a larger copy. */
 export function withCapacity(bytes: Buffer, used: number, more: number): Buffer {
   if (used + more <= bytes.length) return bytes;

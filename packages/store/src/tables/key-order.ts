@@ -2,7 +2,7 @@
  * Up to this many leading bytes of a key are compared in a loop, because a call to `Buffer.compare` costs as much as
  * 100 iterations. The rest is left to `Buffer.compare`, which is much faster for long common prefixes (C5).
  */
-const SHORT_BYTES = 128;
+export const SHORT_BYTES = 128;
 
 /** Compares a[aFrom, aTo) with b[bFrom, bTo) bytewise. Returns a negative number, 0 or a positive number. */
 export function compareKeys(

@@ -5,6 +5,8 @@ import type { DatabaseIterator, LevelDatabase } from "../../dist/disk/database.j
 import { openLevel } from "../../dist/disk/open-database.js";
 import { scanLevel } from "../../dist/leveldb/level-scan.js";
 import { storeOptions } from "../../dist/options.js";
+import { cursorOver } from "../../dist/record/record-cursor.js";
+import type { RecordCursor } from "../../dist/record/record-cursor.js";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
 import { withSeeds } from "../support/random.js";
 
@@ -42,15 +44,19 @@ async function write(level: LevelDatabase, pairs: readonly Pair[]): Promise<void
   }
 }
 
-/** Reads the iterator to its end as `key=value` strings, and closes it. */
-async function readAll(iterator: DatabaseIterator, count = 50): Promise<string[]> {
+/** Reads to the end as `key=value` strings, and closes what it reads. */
+async function readAll(source: DatabaseIterator | RecordCursor): Promise<string[]> {
+  const cursor = "nextv" in source ? cursorOver(source, () => 50) : source;
   const all: string[] = [];
   try {
-    for (let found = await iterator.nextv(count); found.length > 0; found = await iterator.nextv(count))
-      for (const [key, value] of found) all.push(`${key.toString("latin1")}=${value.toString()}`);
+    while (await cursor.load())
+      for (let one = cursor.next(); one !== null; one = cursor.next())
+        all.push(
+          `${one.key.toString("latin1", one.keyFrom, one.keyTo)}=${one.bytes.toString("utf8", one.from, one.to)}`,
+        );
     return all;
   } finally {
-    await iterator.close();
+    await cursor.close();
   }
 }
 
@@ -86,7 +92,7 @@ describe("scanLevel, which reads LevelDB's table files directly", () => {
         const scan = await scanLevel(level, RANGE);
         await write(level, changes(-round));
         level.reads = 0;
-        expect(await readAll(scan, random.pick([1, 7, 4_096]))).to.deep.equal(expected);
+        expect(await readAll(scan)).to.deep.equal(expected);
         if (level.reads === 0) direct += 1;
       }
       // Most scans need no fallback. Some do, because the iterator does not pin a table that was made just before the

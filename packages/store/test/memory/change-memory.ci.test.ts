@@ -74,7 +74,9 @@ describe("ChangeMemory", () => {
         expect(memtable.changes.find(Buffer.from("no key"), revision)).to.equal(null);
       }
       const from = random.below(402);
-      const listed = [...memtable.changes.since(from)].map(({ key, modRevision }) => `${modRevision} ${key}`);
+      const listed = memtable.changes
+        .changesSince(from)
+        .map(({ key, revision }) => `${revision} ${String(key)}`);
       expect(listed).to.deep.equal(
         made.filter(({ revision }) => revision >= from).map(({ name, revision }) => `${revision} ${name}`),
       );
@@ -112,9 +114,9 @@ describe("ChangeMemory", () => {
     expect(countVisits(memtable, () => views.push(new ImmutableMemtableView(memtable)))).to.be.below(30);
     memtable.put("k1", CHANGES + 1);
     memtable.put("later", CHANGES + 2);
-    const versions = [...(views[0] as ImmutableMemtableView).versions()];
-    expect(versions).to.have.length(5_000);
-    expect(Math.max(...versions.map(({ modRevision }) => modRevision))).to.equal(CHANGES);
+    const revisions = Array.from((views[0] as ImmutableMemtableView).changes(), (ref) => ref.modRevision);
+    expect(revisions).to.have.length(5_000);
+    expect(Math.max(...revisions)).to.equal(CHANGES);
   });
 
   it("S10: does not reuse memory that a scan still reads, even after a flush", () => {

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from "node:http";
-import type { SnapshotFileParser } from "@raftkv/node";
+import type { SnapshotFileParser } from "@raftkv/node/snapshot-file";
 import { denialOf, probeReason, requestAlong, whyNoAnswer, whyNoTls } from "@raftkv/launcher";
 import type { Question, Route } from "@raftkv/launcher";
 import type { Context, ExitCode } from "@raftkv/base/command";
@@ -157,7 +157,7 @@ async function receive(
   response: IncomingMessage,
   { address, askAgain, check, timeoutMs, write }: Download,
 ): Promise<Received> {
-  const { SnapshotFileParser } = await import("@raftkv/node");
+  const { SnapshotFileParser } = await import("@raftkv/node/snapshot-file");
   const progress = downloadProgress(
     context,
     "saving",
@@ -168,6 +168,8 @@ async function receive(
   let bytes = 0;
   // Pieces wait here until the snapshot's header (`about`) has arrived and has passed `check`.
   const unwritten: Buffer[] = [];
+  // A piece is written while the next one is verified.
+  let lastWrite = Promise.resolve();
   try {
     for await (const piece of resumed(response, askAgain, timeoutMs)) {
       parser.push(piece);
@@ -176,9 +178,14 @@ async function receive(
       unwritten.push(piece);
       if (parser.about !== null) {
         check(parser);
-        for (const ready of unwritten.splice(0)) await write(ready);
+        for (const ready of unwritten.splice(0)) {
+          await lastWrite;
+          lastWrite = write(ready);
+          lastWrite.catch(() => undefined);
+        }
       }
     }
+    await lastWrite;
     parser.end();
   } catch (error) {
     throw downloadError(error as NodeJS.ErrnoException, address);

@@ -4,7 +4,7 @@ import type { Change } from "@raftkv/store";
 import { nextTurn, performance } from "@raftkv/base/timers";
 import { ChangeEvents } from "./change-events.js";
 import type { Chunk, WatchHistory } from "./watch-history.js";
-import { WatchIndex } from "./watch-index.js";
+import { WatchIndex, spanOf } from "./watch-index.js";
 import type { Watcher } from "./watcher.js";
 
 /** The limits of one read from the store. A chunk stays in memory while it is being delivered. */
@@ -35,9 +35,9 @@ export interface CatchingUpOptions {
 
 /**
  * Replays history from the store to the watchers that are behind. Each chunk of history is read once for all watchers
- * whose position is in it, so a thousand watches that resume at one revision cost a single pass. Watchers whose
- * positions are in different chunks take turns. A slow watcher's chunk is read again later, unless `WatchHistory` has
- * kept it (F6).
+ * whose position is in it, so a thousand watches that resume at one revision cost a single pass. It skips the keys
+ * before and after all of theirs. Watchers whose positions are in different chunks take turns. A slow watcher's chunk
+ * is read again later, unless `WatchHistory` has kept it (F6).
  *
  * A *position* is a revision and `sub`, a change's index within it. `seenBefore` moves a watcher to a position.
  *
@@ -54,6 +54,8 @@ export class CatchingUp {
   readonly #index = new WatchIndex<Watcher>();
   /** The watchers in round-robin order. The first is served next. */
   readonly #watchers = new Set<Watcher>();
+  /** The watchers that have been added since the current read began, which may therefore have skipped their keys. */
+  readonly #newcomers = new Set<Watcher>();
   #running = false;
   #stepFactor = 1;
 
@@ -73,10 +75,12 @@ export class CatchingUp {
   add(watcher: Watcher): void {
     watcher.state = "behind";
     this.#watchers.add(watcher);
+    this.#newcomers.add(watcher);
     this.#index.add(watcher);
   }
 
   remove(watcher: Watcher): void {
+    this.#newcomers.delete(watcher);
     if (this.#watchers.delete(watcher)) this.#index.remove(watcher);
   }
 
@@ -100,13 +104,14 @@ export class CatchingUp {
     for (;;) {
       const publishedBefore = this.#options.publishedRevision();
       await nextTurn();
+      this.#newcomers.clear();
       const leadWatcher = servesFurthestBehind
         ? this.#furthestBehind()
         : this.#watchers.values().next().value;
       const store = this.#options.store();
       if (leadWatcher === undefined || store === null) return;
       const { revision: from, takesFloor: fromFloor } = leadWatcher;
-      const chunk = await this.#read(store, from, fromFloor);
+      const chunk = await this.#read(store, leadWatcher);
       if (chunk !== null) await this.#deliverChunk(from, chunk, fromFloor);
       const written = this.#options.publishedRevision() - publishedBefore;
       if (!this.#watchers.has(leadWatcher)) this.#stepFactor = 1;
@@ -128,11 +133,14 @@ export class CatchingUp {
     return furthest;
   }
 
-  async #read(store: Pick<WatchHistory, "changes">, from: number, fromFloor: boolean): Promise<Chunk | null> {
+  async #read(store: Pick<WatchHistory, "changes">, lead: Watcher): Promise<Chunk | null> {
+    const { revision: from, takesFloor: fromFloor } = lead;
     const maxChanges = CHUNK.maxChanges * this.#stepFactor;
     const maxBytes = CHUNK.maxBytes * this.#stepFactor;
+    // A watcher that has stopped inside a revision may do so again, and `WatchHistory` keeps only whole revisions.
+    const range = lead.indexInRevision === 0 ? spanOf(this.#watchers) : undefined;
     try {
-      return await store.changes(from, { maxChanges, maxBytes, fromFloor });
+      return await store.changes(from, { maxChanges, maxBytes, fromFloor, range });
     } catch (error) {
       if (!(error instanceof CompactedError)) throw error;
       // A read at the floor itself fails if an older raftkv version compacted, and discarded the floor's deletions.
@@ -162,6 +170,10 @@ export class CatchingUp {
     // A pass over a kept revision costs only as much as it delivers, however often a client makes its watcher wait.
     const eventsMax = chunk.keptBytes === undefined ? Infinity : EVENTS_PER_TURN;
     const recipients = this.#recipientsOf({ from, next, fromFloor }, Math.min(changes.length, eventsMax));
+    if (chunk.skipped > 0) {
+      simulator?.mark("a watch falls behind during a read that skips changes", this.#newcomers.size > 0);
+      for (const watcher of this.#newcomers) recipients.delete(watcher);
+    }
     const changesByWatcher = await this.#matchChanges(recipients, changes, eventsMax);
     // A watcher may be cancelled during any `await`, so `#watchers` is checked again here and below.
     for (const watcher of recipients)

@@ -1,4 +1,4 @@
-import { EncodedEvent } from "@raftkv/protocol";
+import { WireEvent } from "@raftkv/protocol";
 import { CompactedError } from "@raftkv/store";
 import type { Change, HeldHistory, KeyValue } from "@raftkv/store";
 import type { WatchEvent } from "../service.js";
@@ -12,8 +12,8 @@ const COUNTERS_BYTES = 32;
 /** Caches each change's event so that watches share it. An instance is valid for one event-loop turn. */
 export class ChangeEvents {
   readonly #store: Pick<HeldHistory, "get">;
-  readonly #encodedEvents = new Map<Change, EncodedEvent>();
-  readonly #encodedWithPrevious = new Map<Change, EncodedEvent>();
+  readonly #wireEvents = new Map<Change, WireEvent>();
+  readonly #wireWithPrevious = new Map<Change, WireEvent>();
   /** The caches of `decoded`, without and with the previous value. They are created at its first call. */
   #decoded: readonly [Map<Change, WatchEvent>, Map<Change, WatchEvent>] | null = null;
   #cacheBytes = 0;
@@ -29,13 +29,13 @@ export class ChangeEvents {
     return this.#previousBytesLeft <= 0;
   }
 
-  /** Returns the event in the native encoding. The previous value is omitted if it has been compacted. */
-  of(change: Change, wantPrevious: boolean): EncodedEvent {
-    const cache = wantPrevious ? this.#encodedWithPrevious : this.#encodedEvents;
+  /** Returns the event for the native protocol. The previous value is omitted if it has been compacted. */
+  of(change: Change, wantPrevious: boolean): WireEvent {
+    const cache = wantPrevious ? this.#wireWithPrevious : this.#wireEvents;
     const cachedEvent = cache.get(change);
     if (cachedEvent !== undefined) return cachedEvent;
-    const event = encoded(change, wantPrevious ? this.#previousValue(change) : null);
-    this.#makeRoom(event.wire.bytes.length);
+    const event = wireEventOf(change, wantPrevious ? this.#previousValue(change) : null);
+    this.#makeRoom(event.bytes);
     cache.set(change, event);
     return event;
   }
@@ -55,8 +55,7 @@ export class ChangeEvents {
   #makeRoom(bytes: number): void {
     this.#cacheBytes += bytes;
     if (this.#cacheBytes <= CACHE_BYTES_MAX) return;
-    for (const cache of [this.#encodedEvents, this.#encodedWithPrevious, ...(this.#decoded ?? [])])
-      cache.clear();
+    for (const cache of [this.#wireEvents, this.#wireWithPrevious, ...(this.#decoded ?? [])]) cache.clear();
     this.#cacheBytes = 0;
   }
 
@@ -82,9 +81,9 @@ export function eventBytes({ change, previous }: WatchEvent): number {
   return change.key.length + change.value.length + COUNTERS_BYTES + previousBytes;
 }
 
-function encoded(change: Change, previous: KeyValue | null): EncodedEvent {
+function wireEventOf(change: Change, previous: KeyValue | null): WireEvent {
   const { key, value, revision: modRevision, createRevision, version, lease } = change;
-  return new EncodedEvent(
+  return new WireEvent(
     change.kind === "delete"
       ? { kind: "delete", key, modRevision, previous }
       : { kind: "put", key, value, createRevision, modRevision, version, lease, previous },

@@ -55,9 +55,9 @@ export class WatchHistory {
       return kept;
     }
     const list = await this.#held.changes(from, limit);
-    // A list of the usual size ends with the first revision that is large.
+    // A list of the usual size ends with the first revision that is large. Only a whole one can serve others.
     const last = list.changes.at(-1);
-    if (last === undefined || last.sub < LARGE_CHANGES) return list;
+    if (last === undefined || last.sub < LARGE_CHANGES || list.skipped > 0) return list;
     const changes = list.changes.slice(-1 - last.sub);
     const keptBytes = changes.reduce((sum, one) => sum + one.key.length + one.value.length + CHANGE_BYTES, 0);
     if (!this.#hasCapacityFor(keptBytes)) {
@@ -66,7 +66,7 @@ export class WatchHistory {
       this.#inUse.clear();
     }
     if (this.#hasCapacityFor(keptBytes)) {
-      this.#kept.set(last.revision, { changes, nextRevision: last.revision + 1, keptBytes });
+      this.#kept.set(last.revision, { changes, skipped: 0, nextRevision: last.revision + 1, keptBytes });
       this.#inUse.add(last.revision);
     }
     return list;

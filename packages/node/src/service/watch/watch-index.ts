@@ -1,3 +1,5 @@
+import { asBuffer } from "@raftkv/base";
+import type { KeyRange } from "@raftkv/base";
 import type { Change } from "@raftkv/store";
 import { IntervalTree } from "./interval-tree.js";
 
@@ -5,6 +7,18 @@ import { IntervalTree } from "./interval-tree.js";
 export type WatchedKeys =
   | { readonly kind: "key"; readonly name: string }
   | { readonly kind: "range"; readonly start: string; readonly end: string | null };
+
+/** Returns the smallest range that has the keys of all `items`. */
+export function spanOf(items: Iterable<{ readonly keys: WatchedKeys }>): KeyRange {
+  let start: string | null = null;
+  let end: string | null = "";
+  for (const { keys } of items) {
+    const [from, to] = keys.kind === "key" ? [keys.name, `${keys.name}\0`] : [keys.start, keys.end];
+    if (start === null || from < start) start = from;
+    if (end !== null && (to === null || to > end)) end = to;
+  }
+  return { start: Buffer.from(start ?? "", "latin1"), end: end === null ? null : Buffer.from(end, "latin1") };
+}
 
 /** Finds the watches that match a change without scanning all watches (F6). */
 export class WatchIndex<Item extends { readonly keys: WatchedKeys }> {
@@ -42,8 +56,7 @@ export class WatchIndex<Item extends { readonly keys: WatchedKeys }> {
         if (before === undefined) found.set(item, [change]);
         else before.push(change);
       };
-      const { buffer, byteOffset, byteLength } = change.key;
-      const name = Buffer.from(buffer, byteOffset, byteLength).toString("latin1");
+      const name = asBuffer(change.key).toString("latin1");
       this.#keys.get(name)?.forEach(note);
       this.#ranges.around(name, note);
     }

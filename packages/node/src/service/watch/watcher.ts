@@ -6,6 +6,7 @@ import type { Login } from "../../auth/login.js";
 import type { RequestRefusal } from "../../base/refusals.js";
 import type { KeptAccount } from "../../scheduling/kept-bytes.js";
 import type { ChangeEvents } from "./change-events.js";
+import { spanOf } from "./watch-index.js";
 import type { WatchedKeys } from "./watch-index.js";
 
 /** Events are sent in pieces of about this size, with a check for backpressure after each piece. */
@@ -93,9 +94,7 @@ export class Watcher {
   }
 
   get range(): KeyRange {
-    const { keys } = this;
-    const [start, end] = keys.kind === "key" ? [keys.name, `${keys.name}\0`] : [keys.start, keys.end];
-    return { start: Buffer.from(start, "latin1"), end: end === null ? null : Buffer.from(end, "latin1") };
+    return spanOf([this]);
   }
 
   get takesFloor(): boolean {

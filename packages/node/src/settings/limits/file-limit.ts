@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 
-/** The descriptors reserved for the log, the store, peers and Node.js itself. LevelDB alone uses up to 1,000. */
+/** The descriptors reserved for the log, the store, peers and Node.js itself. The history alone uses up to 600. */
 const FILES_BESIDE = 1_500;
 /** No connection limit is scaled below this number, because the node would then be useless. */
 const CONNECTIONS_MIN = 16;

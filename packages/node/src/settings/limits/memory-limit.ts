@@ -19,8 +19,8 @@ const BLOCK_CACHE_SHARE = 1 / 64;
  * container's limit. Once the history exceeds this share of the limit, the store reads single changes without mapping.
  */
 const MAPPED_SHARE = 1 / 4;
-/** At this limit, `MAPPED_SHARE` reaches the store's own default of 1 GiB, which applies from there on. */
-const MAPPED_UNTIL_BYTES = 4096 * MIB;
+/** At this limit, `MAPPED_SHARE` reaches the 128 MiB that LevelDB maps at most anyway. */
+const MAPPED_UNTIL_BYTES = 512 * MIB;
 /** At or above this memory limit, the store's memtable and block cache get their default sizes, not these shares. */
 const AMPLE_BYTES = 1024 * MIB;
 /** Memory counts as tight below this limit, since uncollected garbage would then take up a large part of it. */

@@ -15,14 +15,24 @@ const FROM_KEY_ON = { start: KEY, end: null };
 const OTHER_RANGE = { start: Buffer.from("x"), end: null };
 const OTHER_KEY = { start: Buffer.from("x"), end: Buffer.from("x\0") };
 
-function setUp({ changesPerRevision = 1, onCaughtUp = (_watcher: Watcher): unknown => null } = {}) {
+function setUp({
+  changesPerRevision = 1,
+  onCaughtUp = (_watcher: Watcher): unknown => null,
+  onRead = null as (() => void) | null,
+} = {}) {
   const reads: number[] = [];
   /** The events of all watchers, each as its revision and its place within that. */
   const events: string[] = [];
-  async function changes(revision: number) {
+  async function changes(revision: number, { range }: { range?: KeyRange | undefined }) {
     reads.push(revision);
+    onRead?.();
+    if (onRead && KEY.compare(range?.start ?? KEY) < 0) return { changes: [], skipped: 1, nextRevision: revision + 1 };
     const change = (_: unknown, sub: number) => changeAt(revision, { sub });
-    return { changes: Array.from({ length: changesPerRevision }, change), nextRevision: revision + 1 };
+    return {
+      changes: Array.from({ length: changesPerRevision }, change),
+      skipped: 0,
+      nextRevision: revision + 1,
+    };
   }
   const catchingUp = new CatchingUp({
     store: () => ({ changes, get: () => null }),
@@ -56,6 +66,14 @@ function setUp({ changesPerRevision = 1, onCaughtUp = (_watcher: Watcher): unkno
 }
 
 describe("CatchingUp's reads (F6)", () => {
+  it("gives a watcher that falls behind during a read the changes that this read has skipped", async () => {
+    const onRead = (): void => void (reads.length === 1 && watchFrom(LAST_REVISION));
+    const { events, reads, replay, watchFrom } = setUp({ onRead });
+    watchFrom(LAST_REVISION, OTHER_KEY);
+    await replay();
+    expect([reads, events]).to.deep.equal([[LAST_REVISION, LAST_REVISION], [`${LAST_REVISION}.0`]]);
+  });
+
   it("reads more at once while large values are written faster than it replays them", async () => {
     const VALUE_BYTES = 512 * 1024;
     let [published, isCaughtUp] = [50, false];
@@ -63,7 +81,11 @@ describe("CatchingUp's reads (F6)", () => {
     const changes = async (from: number, { maxBytes }: { maxBytes: number }) => {
       if (published > 1_000) throw new Error("the watcher never catches up");
       published += 4;
-      return { changes: [], nextRevision: Math.min(published + 1, from + Math.ceil(maxBytes / VALUE_BYTES)) };
+      return {
+        changes: [],
+        skipped: 0,
+        nextRevision: Math.min(published + 1, from + Math.ceil(maxBytes / VALUE_BYTES)),
+      };
     };
     const failures: unknown[] = [];
     const catchingUp = new CatchingUp({

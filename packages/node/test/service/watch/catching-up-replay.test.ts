@@ -21,6 +21,7 @@ async function storedChanges(from: number, { fromFloor }: { fromFloor?: boolean 
   const revisions = REVISIONS.filter((revision) => revision >= from);
   return {
     changes: revisions.map((revision) => changeAt(revision)),
+    skipped: 0,
     nextRevision: 7,
   };
 }

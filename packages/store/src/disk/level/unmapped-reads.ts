@@ -1,28 +1,25 @@
 import { performance } from "@raftkv/base/timers";
 import { unsealed } from "../../check/checked-level.js";
 import { isUnreadable } from "./level-failure.js";
-import { ALL_CHANGES } from "../../record/record-keys.js";
 import { LastPack, getChange } from "../packs/change-packs.js";
-import type { DatabaseOptions, Records } from "../database.js";
-import { LevelTables } from "../../leveldb/level-tables.js";
-import type { Runs } from "../../leveldb/level-tables.js";
+import type { DatabaseOptions } from "../database.js";
+import type { LevelTables, Runs } from "../../leveldb/level-tables.js";
 import { TableReads } from "../../leveldb/table-reads.js";
 
-/** A smaller history is likely to stay in the kernel's cache, where LevelDB's mapped files are as fast. */
-const MAPPED_BYTES_MAX = 1024 * 1024 * 1024;
+/** LevelDB keeps this many tables mapped, which is its minimum. Their pages count as the node's memory. */
+export const MAPPED_TABLES_MAX = 64;
 /** The list of tables is renewed at most this often, and only while reads fail to find their change. */
 const RENEW_MS = 5_000;
 
 /**
- * Reads single changes directly from the table files of a large LevelDB. LevelDB maps its files, and on a page fault
- * the kernel reads up to a megabyte around it, which costs twenty times as much as the one block that is needed.
+ * Reads single changes directly from the table files of a large LevelDB. LevelDB would have to map a file for most
+ * reads, and on a page fault the kernel reads up to a megabyte, which costs twenty times as much as the needed block.
  *
  * This is only a shortcut. A change record is immutable once the store is open, so an outdated list of tables can only
  * cause a miss. After a miss the caller asks LevelDB, so damage is still detected on that path (S11, S13).
  */
 export class UnmappedReads {
   readonly location: string;
-  readonly #level: Pick<Records, "approximateSize">;
   readonly #options: Pick<DatabaseOptions, "blockCacheBytes" | "mappedBytesMax">;
   readonly #tables: LevelTables;
   readonly #reads: TableReads;
@@ -32,12 +29,15 @@ export class UnmappedReads {
   #renewal: Promise<void> | null = null;
   #renewedMs = -Infinity;
 
-  constructor(level: Records, options: Pick<DatabaseOptions, "blockCacheBytes" | "mappedBytesMax">) {
-    this.location = level.location;
-    this.#level = level;
+  constructor(
+    location: string,
+    tables: LevelTables,
+    options: Pick<DatabaseOptions, "blockCacheBytes" | "mappedBytesMax">,
+  ) {
+    this.location = location;
     this.#options = options;
-    this.#tables = new LevelTables(level.location);
-    this.#reads = new TableReads(level.location, options.blockCacheBytes);
+    this.#tables = tables;
+    this.#reads = new TableReads(location, options.blockCacheBytes);
   }
 
   /** Returns the change with this key, or undefined if LevelDB must be asked. */
@@ -61,6 +61,7 @@ export class UnmappedReads {
   /** Call this after a rollback, because the changes that it has undone may be written again with other values (S3). */
   async forget(): Promise<void> {
     await this.#renewal;
+    this.#reads.close();
     this.#runs = [];
     this.#lastPack = new LastPack();
     this.#renewedMs = -Infinity;
@@ -76,9 +77,11 @@ export class UnmappedReads {
   }
 
   async #renew(): Promise<void> {
-    const { mappedBytesMax = MAPPED_BYTES_MAX } = this.#options;
-    const isLarge = (await this.#level.approximateSize(ALL_CHANGES.gte, ALL_CHANGES.lt)) > mappedBytesMax;
-    if (isLarge) await this.#tables.follow();
+    const { mappedBytesMax = Infinity } = this.#options;
+    await this.#tables.follow();
+    const tables = [...this.#tables.manifest.tables.values()];
+    const isLarge =
+      tables.length > MAPPED_TABLES_MAX || tables.reduce((sum, { bytes }) => sum + bytes, 0) > mappedBytesMax;
     this.#runs = isLarge ? this.#tables.runs() : [];
   }
 }

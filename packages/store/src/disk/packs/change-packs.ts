@@ -3,7 +3,7 @@
 // - single changes, which are not packed;
 // - removal marks, which hide a collected change without rewriting its pack (`isMark`);
 // - notes, which summarize packs for the collector and contain no change (`isNote`).
-// This file reads single changes and ranges out of that mixture, and rewrites packs without their removed changes.
+// This file reads single changes out of that mixture, and rewrites packs without their removed changes.
 //
 // A change's key is its revision followed by the user's key. A removal mark has the key of the change that it hides. A
 // pack's key is its first revision alone, a multiple of eight, so it sorts before the other records of its revisions.
@@ -14,24 +14,16 @@
 //     from      recordKeyFrom   headerFrom                to
 //     | lengths | change's key  | record: header, value   |
 import { ChangeRef, LENGTHS_BYTES, PACKED, PACK_REVISIONS } from "../../record/change-ref.js";
-import type {
-  DatabaseBatch,
-  DatabaseIterator,
-  IteratorOptions,
-  LevelDatabase,
-  Records,
-} from "../database.js";
-import { StoreCorruptError, invariant } from "../../bytes/errors.js";
+import type { DatabaseBatch, DatabaseIterator, LevelDatabase, Records } from "../database.js";
+import { StoreCorruptError } from "../../bytes/errors.js";
 import { isNote } from "./pack-notes.js";
 import {
-  ALL_CHANGES,
   CHANGE,
   CHANGE_PREFIX_BYTES,
   changeKey,
   isMark,
   revisionOfChange,
 } from "../../record/record-keys.js";
-import type { RecordRange } from "../../record/record-keys.js";
 import { compareKeys } from "../../tables/key-order.js";
 
 /** Rewriting this many packs blocks the event loop for about half a millisecond (C5). */
@@ -78,11 +70,13 @@ export function barrierKey(revision: number): Buffer {
 export class LastPack {
   revision = -1;
   bytes: Buffer = NO_KEY;
+  /** Whether the last change was in no pack. The next one then mostly is in none either. */
+  wasSingle = false;
 }
 
 /**
- * Looks up a change, or returns undefined. Most changes are packed, so the pack is tried first. A removal mark does not
- * hide a packed change here, so the result may be a change that was already collected.
+ * Looks up a change, or returns undefined. A removal mark does not hide a packed change here, so the result may be a
+ * change that was already collected.
  */
 export function getChange(
   records: Pick<Records, "getSync" | "location">,
@@ -92,6 +86,10 @@ export function getChange(
   const revision = firstOfPack(revisionOfChange(key));
   const known = last.revision === revision ? findPacked(last.bytes, key, records.location) : undefined;
   if (known !== undefined) return known;
+  const triedSingle = last.wasSingle;
+  const single = triedSingle ? getSingle(records, key) : undefined;
+  if (single !== undefined) return single;
+  last.wasSingle = false;
   const keyOfPack = packKey(revision);
   const pack = records.getSync(keyOfPack);
   if (pack !== undefined && isPack(keyOfPack, pack)) {
@@ -100,6 +98,11 @@ export function getChange(
     const packed = findPacked(pack, key, records.location);
     if (packed !== undefined) return packed;
   }
+  last.wasSingle = true;
+  return triedSingle ? undefined : getSingle(records, key);
+}
+
+function getSingle(records: Pick<Records, "getSync">, key: Buffer): Buffer | undefined {
   const record = records.getSync(key);
   if (record === undefined || isMark(record) || isPack(key, record) || isNote(key, record)) return undefined;
   return record;
@@ -126,59 +129,6 @@ export function readPacked(pack: Buffer, at: number, ref: ChangeRef, location: s
     if (ref.to > ref.headerFrom && ref.to <= pack.length) return;
   }
   throw new StoreCorruptError(location, `a packed change at byte ${at} of ${pack.length}`, "other bytes");
-}
-
-/**
- * Iterates over a range of LevelDB in ascending order, expanding packs and skipping removed changes. `nextv` never
- * splits a pack, so it may return a few more records than requested.
- */
-export function unpacked(level: LevelDatabase, options: IteratorOptions): DatabaseIterator {
-  if (options.lt.compare(ALL_CHANGES.gte) <= 0) return level.iterator(options);
-  invariant(!options.reverse, "changes are read in ascending order");
-  const stored = level.iterator({ ...options, gte: startOfRead(level, options.gte) });
-  return expanded(stored, level.location, options);
-}
-
-/**
- * A read normally starts at the key of the pack that may contain `gte`. If no such pack exists, it starts at `gte`
- * itself, so that a caller who resumes inside a large revision does not read that revision from its start again.
- */
-function startOfRead(level: LevelDatabase, gte: Buffer): Buffer {
-  const isChangeKey = gte[0] === CHANGE && gte.length >= CHANGE_PREFIX_BYTES;
-  if (!isChangeKey) return gte;
-  const keyOfPack = packKey(revisionOfChange(gte));
-  const isStartOfRevision = gte.length === CHANGE_PREFIX_BYTES;
-  if (isStartOfRevision) return keyOfPack;
-  return isPack(keyOfPack, level.getSync(keyOfPack) ?? NO_KEY) ? keyOfPack : gte;
-}
-
-/** Like `unpacked`, for an iterator that is already open and does not begin inside a pack. */
-export function expanded(
-  stored: DatabaseIterator,
-  location: string,
-  { gte, lt }: RecordRange,
-): DatabaseIterator {
-  const blocks = new Blocks(stored, location);
-  return {
-    nextv: async (count) => {
-      const entries: Entry[] = [];
-      const add = (entry: Entry): void => {
-        if (!isBefore(entry[0], gte) && isBefore(entry[0], lt)) entries.push(entry);
-      };
-      while (entries.length < count) {
-        // Return what is already loaded rather than read more, so that a large `count` cannot exhaust memory.
-        if (!blocks.isLoaded && entries.length > 0) break;
-        if (!blocks.isLoaded && !(await blocks.load(count))) break;
-        blocks.take(add);
-      }
-      return entries;
-    },
-    close: () => blocks.close(),
-  };
-}
-
-function isBefore(key: Buffer, other: Buffer): boolean {
-  return compareKeys(key, 0, key.length, other, 0, other.length) < 0;
 }
 
 /** Calls `act` for each change in a raw LevelDB record. */
@@ -212,7 +162,7 @@ export async function* repacked(
     reverse: false,
     highWaterMarkBytes: READ_AHEAD_BYTES,
   };
-  const blocks = new Blocks(level.iterator(range), level.location);
+  const blocks = new Blocks(level.iterator(range));
   let batch: DatabaseBatch | null = null;
   let bytes = 0;
   try {
@@ -254,50 +204,37 @@ function rewriteBlock(
   }
   if (pack === null) return bytes;
   const [keyOfPack, packedChanges] = pack;
-  const remainingPack = Buffer.concat(
-    unpack(packedChanges, location, removals, ({ bytes, from, to }) => bytes.subarray(from, to)),
-  );
+  const remaining: Buffer[] = [];
+  const ref = new ChangeRef();
+  for (let at = 0; at < packedChanges.length; at = ref.to) {
+    readPacked(packedChanges, at, ref, location);
+    const key = packedChanges.subarray(ref.recordKeyFrom, ref.headerFrom);
+    if (!removals.some(([removed]) => removed.equals(key)))
+      remaining.push(packedChanges.subarray(at, ref.to));
+  }
+  const remainingPack = Buffer.concat(remaining);
   if (remainingPack.length === 0) batch.del(keyOfPack);
   else batch.put(keyOfPack, remainingPack);
   return bytes + remainingPack.length;
-}
-
-/** Returns a view of each change of a pack, except those in `removals`. */
-function unpack<View>(
-  pack: Buffer,
-  location: string,
-  removals: readonly Entry[],
-  viewOf: (change: ChangeRef, key: Buffer) => View,
-): View[] {
-  const changes: View[] = [];
-  const ref = new ChangeRef();
-  for (let at = 0; at < pack.length; at = ref.to) {
-    readPacked(pack, at, ref, location);
-    const key = pack.subarray(ref.recordKeyFrom, ref.headerFrom);
-    if (!removals.some(([removed]) => removed.equals(key))) changes.push(viewOf(ref, key));
-  }
-  return changes;
 }
 
 /**
  * Iterates over LevelDB in blocks. A block is either one unpacked record, or a pack plus all other records that belong
  * to the pack's revisions. The other records are usually removal marks. Notes are left out.
  *
- * While `isLoaded` is true, `pack` and `records` describe the current block, and `advance` or `take` moves on.
+ * While `isLoaded` is true, `pack` and `records` describe the current block, and `advance` moves on.
  * Otherwise the caller must await `load`.
  */
 class Blocks {
   readonly #iterator: DatabaseIterator;
-  readonly #location: string;
   #loadedEntries: Entry[] = [];
   /** The current block is #loadedEntries[#blockStart, #blockEnd). It is empty until it is fully loaded. */
   #blockStart = 0;
   #blockEnd = 0;
   #hasEnded = false;
 
-  constructor(iterator: DatabaseIterator, location: string) {
+  constructor(iterator: DatabaseIterator) {
     this.#iterator = iterator;
-    this.#location = location;
   }
 
   get isLoaded(): boolean {
@@ -332,23 +269,6 @@ class Blocks {
   advance(): void {
     this.#blockStart = this.#blockEnd;
     this.#blockEnd = this.#findEnd();
-  }
-
-  /** Passes on the live records of the current block in key order, and advances to the next block. */
-  take(add: (entry: Entry) => void): void {
-    const first = this.#loadedEntries[this.#blockStart] as Entry;
-    if (isPack(first[0], first[1])) {
-      const { records } = this;
-      const live = records.filter((entry) => !isRemovalMark(entry));
-      // Any record under a packed change's key hides that change, whether it is a removal mark or a live copy.
-      const changes = unpack(first[1], this.#location, records, ({ bytes, headerFrom, to }, key): Entry => [
-        key,
-        bytes.subarray(headerFrom, to),
-      ]);
-      // After a power loss, a pack and live unpacked changes can exist for the same range of revisions (S1).
-      (live.length === 0 ? changes : [...changes, ...live].sort(([a], [b]) => a.compare(b))).forEach(add);
-    } else if (!isRemovalMark(first)) add(first);
-    this.advance();
   }
 
   /** Returns the end of the block at `#blockStart`, or `#blockStart` itself if the block is not fully loaded. */

@@ -5,7 +5,7 @@ import type { DatabaseBatch } from "../database.js";
 import { StoreCorruptError } from "../../bytes/errors.js";
 
 /** The first byte of a notes record, followed by three bytes of padding. No version record starts with it. */
-const NOTED = 0x81;
+export const NOTED = 0x81;
 const HEAD_BYTES = 4;
 const NUMBER_BYTES = 4;
 const TWO_POW_32 = 2 ** 32;

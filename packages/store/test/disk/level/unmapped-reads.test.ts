@@ -8,6 +8,7 @@ import { CheckedLevel } from "../../../dist/check/checked-level.js";
 import type { Records } from "../../../dist/disk/database.js";
 import { openDatabase, openLevel } from "../../../dist/disk/open-database.js";
 import { UnmappedReads } from "../../../dist/disk/level/unmapped-reads.js";
+import { LevelTables } from "../../../dist/leveldb/level-tables.js";
 import { storeOptions } from "../../../dist/options.js";
 import { EMPTY_RANGE, changeKey } from "../../../dist/record/record-keys.js";
 import { makeDirectory, removeDirectories } from "../../support/directory.js";
@@ -73,7 +74,7 @@ describe("UnmappedReads, which reads single changes directly from LevelDB's tabl
     withSeeds(1, async (random) => {
       const location = join(await makeDirectory(), "level");
       const level = new CheckedLevel(await openLevel(location, OPTIONS));
-      const reads = new UnmappedReads(level, OPTIONS);
+      const reads = new UnmappedReads(level.location, new LevelTables(level.location), OPTIONS);
       for (let round = 0; round < 5; round += 1) {
         await writeRound(level, round, random);
         await level.compactRange(EMPTY_RANGE.start, EMPTY_RANGE.end);
