@@ -54,6 +54,7 @@ export const PROGRAMS = {
     compare: [55, "raftkv beside etcd (the default)", bench("bench")],
     design: [7, "what FSM_SYNC_MODE, the appender's pipeline and the log writer's modes gain", bench("by-turns/design")],
     light: [11, "what fresh clusters cost under light loads, beside etcd", bench("light/main")],
+    calls: [7, "single calls beside etcd and Redis: lists, replays, counts, locks, connections, snapshots, sessions", bench("calls/main")],
     large: [25, "a million keys beside etcd, and ten million: replacement, backup, restart, memory", bench("large/main")],
     distance: [4, "reads, locks, puts and catching up over links of 2 and 40 ms, beside etcd", bench("distance/main")],
     failover: [30, "how long writes stall when the leader fails", bench("failover")],

@@ -50,6 +50,7 @@ const RUNS = {
     minutes: 4,
     args: "--rounds 3 --warm-rounds 0 --only kubernetes,idle,command,start",
   },
+  calls: { name: "calls", script: "calls/main.js", minutes: 7, args: "--rounds 3" },
   failover: {
     name: "failover",
     script: "failover.js",
@@ -88,6 +89,7 @@ const FILES: Readonly<Record<keyof PageResults, string>> = {
   appender: "design-appender",
   log: "design-log",
   light: "light",
+  calls: "calls",
   failover: "failover",
   large: "large",
   distance: "distance",

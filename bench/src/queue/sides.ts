@@ -1,20 +1,13 @@
 // The queues that `npm run bench queue` compares, behind one interface.
-import { execFile, spawn, spawnSync } from "node:child_process";
-import { once } from "node:events";
-import { existsSync, mkdirSync, writeFileSync } from "node:fs";
-import { createRequire } from "node:module";
-import { createServer } from "node:net";
-import type { AddressInfo } from "node:net";
-import { homedir } from "node:os";
-import { join } from "node:path";
+import { spawnSync } from "node:child_process";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { promisify } from "node:util";
 import type { Queue } from "@raftkv/client";
+import { installed } from "../sides/packages.js";
+import { startRedis } from "../sides/redis.js";
 
 export const HANDLERS = 64;
 const HOST = "127.0.0.1";
 const PACKAGES = ["bullmq@6.9.0", "ioredis@6.2.0"];
-const CACHE = join(process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache"), "raftkv", PACKAGES.join("-"));
 
 export interface QueueSide {
   readonly title: string;
@@ -56,61 +49,6 @@ export function redisMissing(): string | null {
     : "it needs redis-server 7.2 or later, which has WAITAOF";
 }
 
-async function installed(): Promise<NodeJS.Require> {
-  if (!existsSync(join(CACHE, "installed"))) {
-    process.stderr.write(`installing ${PACKAGES.join(" and ")} in ${CACHE}\n`);
-    mkdirSync(CACHE, { recursive: true });
-    await promisify(execFile)("npm", [
-      "install",
-      "--prefix",
-      CACHE,
-      "--ignore-scripts",
-      "--no-audit",
-      ...PACKAGES,
-    ]);
-    writeFileSync(join(CACHE, "installed"), "");
-  }
-  return createRequire(join(CACHE, "index.js"));
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, HOST);
-  await once(server, "listening");
-  const { port } = server.address() as AddressInfo;
-  await once(server.close(), "close");
-  return port;
-}
-
-/** Starts a Redis that syncs every write, and resolves with its port. `stop` kills it. */
-async function startRedis(folder: string, more: readonly string[], stop: AbortSignal): Promise<number> {
-  const port = await freePort();
-  const directory = join(folder, String(port));
-  mkdirSync(directory);
-  const durable = [
-    "--appendonly",
-    "yes",
-    "--appendfsync",
-    "always",
-    "--save",
-    "",
-    "--repl-diskless-sync-delay",
-    "0",
-  ];
-  const redis = spawn(
-    "redis-server",
-    ["--bind", HOST, "--port", String(port), "--dir", directory, ...durable, ...more],
-    {
-      stdio: ["ignore", "pipe", "inherit"],
-    },
-  );
-  stop.addEventListener("abort", () => redis.kill("SIGKILL"));
-  await new Promise<void>((resolve, reject) => {
-    redis.stdout.on("data", (text: Buffer) => text.includes("Ready to accept") && resolve());
-    redis.once("exit", (code) => reject(new Error(`redis-server exited with ${code}`)));
-  });
-  return port;
-}
-
 /**
  * Returns a function that waits until the primary and one replica have synced the connection's writes so far. Callers
  * share one WAITAOF, because each blocks the connection.
@@ -134,7 +72,7 @@ export async function withBullMq<T>(
   replicas: 0 | 2,
   body: (side: QueueSide) => Promise<T>,
 ): Promise<T> {
-  const require = await installed();
+  const require = await installed(PACKAGES);
   const { Queue: BullQueue, Worker } = require("bullmq") as BullMq;
   const { Redis: Connection } = require("ioredis") as { Redis: new (options: object) => Redis };
   const stopping = new AbortController();

@@ -8,7 +8,7 @@ const SUSTAINED_SECONDS_MIN = 60;
 
 /** Returns the reasons why the results are not a complete and sound measurement of one build. */
 export function flawsOf(results: PageResults): string[] {
-  const { distance, failover, heavy, large, light, returning, sizes, sustained } = results;
+  const { calls, distance, failover, heavy, large, light, returning, sizes, sustained } = results;
   const names = Object.keys(results) as (keyof PageResults)[];
   const flaws = names.flatMap((name) => (results[name] === null ? [`${name} has no results`] : []));
   const builds = new Map<string, string[]>();
@@ -29,6 +29,9 @@ export function flawsOf(results: PageResults): string[] {
       sustained && sustained.rounds * sustained.seconds >= SUSTAINED_SECONDS_MIN,
     "light lacks etcd": light?.contestants.some(({ name }) => name === "etcd"),
     "light lacks Kubernetes": light?.kubernetes !== null,
+    "calls lacks etcd or Redis": calls?.samples.some(
+      ({ side, figures }) => side === "peer" && "session" in figures,
+    ),
     "failover lacks etcd": failover?.trials.some(({ side }) => side === "etcd"),
     "failover has a trial without a write": failover?.trials.every(
       ({ outage }) => outage.firstAckMicros >= 0,

@@ -1,6 +1,8 @@
 // The generated sections of docs/performance.md. They have every figure of the README's table.
 import { readFileSync } from "node:fs";
 import { UsageError } from "@raftkv/kit";
+import { callsTable } from "./calls-table.js";
+import type { CallsResults } from "./calls-table.js";
 import { distanceTable } from "./distance-table.js";
 import type { DistanceResults } from "./distance-table.js";
 import { failoverTable } from "./failover-table.js";
@@ -38,6 +40,7 @@ export interface PageResults {
   readonly appender: PartResults | null;
   readonly log: PartResults | null;
   readonly light: LightResults | null;
+  readonly calls: CallsResults | null;
   readonly failover: FailoverResults | null;
   readonly large: LargeResults | null;
   readonly distance: DistanceResults | null;
@@ -59,6 +62,7 @@ export const SECTIONS: Readonly<Record<string, (results: PageResults) => string 
   appender: ({ appender }) => appender && partSection(appender),
   log: ({ log }) => log && partSection(log),
   light: ({ light }) => light && lightSection(light),
+  calls: ({ calls }) => calls && `${markdownTable(callsTable(calls))}\n${roundsSentence(calls.rounds)}`,
   failover: ({ failover }) => failover && failoverSection(failover),
   large: ({ large }) =>
     large &&

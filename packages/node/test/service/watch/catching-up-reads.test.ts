@@ -26,7 +26,8 @@ function setUp({
   async function changes(revision: number, { range }: { range?: KeyRange | undefined }) {
     reads.push(revision);
     onRead?.();
-    if (onRead && KEY.compare(range?.start ?? KEY) < 0) return { changes: [], skipped: 1, nextRevision: revision + 1 };
+    if (onRead && KEY.compare(range?.start ?? KEY) < 0)
+      return { changes: [], skipped: 1, nextRevision: revision + 1 };
     const change = (_: unknown, sub: number) => changeAt(revision, { sub });
     return {
       changes: Array.from({ length: changesPerRevision }, change),
