@@ -3,6 +3,7 @@ import { simulator } from "@raftkv/base";
 import { NewerFormatError } from "@raftkv/fsm";
 import type { StoreFailedError } from "@raftkv/store";
 import { Raft, groupId, logIndex } from "raft-ts";
+import { openTablesMax } from "../settings/limits/file-limit.js";
 import { storeBufferSizes } from "../settings/limits/memory-limit.js";
 import type { RaftRestart } from "raft-ts";
 import { createDirectory, isWitness } from "../data-dir/identity.js";
@@ -89,6 +90,7 @@ function replicaOf(host: GroupHost, directory: string, runMark: RunMark): Promis
     cacheBytes: options.storeCacheBytes,
     headerBytesMax: options.storeHeaderBytes,
     ...storeBufferSizes(options.memoryBytes),
+    openTablesMax: openTablesMax(),
     // Data in a newer format does not mean that the store is broken, so report the `NewerFormatError` unwrapped.
     onFailure: (error: StoreFailedError) =>
       onFailed(error.cause instanceof NewerFormatError ? error.cause : error),

@@ -134,6 +134,8 @@ export interface DatabaseOptions {
   readonly blockCacheBytes: number;
   /** Above this size of history, single changes are read directly from LevelDB's files, however few those are. */
   readonly mappedBytesMax?: number;
+  /** Such reads may keep this many files open. The default is none. */
+  readonly openTablesMax?: number;
   /** The approximate size of a block, the unit in which tables are written, read and cached. */
   readonly blockBytes: number;
   /** The approximate maximum size of a table produced by a compaction. */

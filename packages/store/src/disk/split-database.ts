@@ -1,5 +1,5 @@
 import { CheckedLevel } from "../check/checked-level.js";
-import { ChangeCursor, startOfRead, unpacked } from "./packs/change-cursor.js";
+import { ChangeCursor, unpacked } from "./packs/change-cursor.js";
 import { LastPack, getChange, repacked } from "./packs/change-packs.js";
 import type {
   Database,
@@ -15,7 +15,6 @@ import { invariant } from "../bytes/errors.js";
 import { pinLevelFiles } from "../leveldb/level-pin.js";
 import { scanLevel } from "../leveldb/level-scan.js";
 import { LevelTables } from "../leveldb/level-tables.js";
-import { MergedRuns } from "../leveldb/merged-runs.js";
 import type { RecordCursor } from "../record/record-cursor.js";
 import { LATEST_BEGIN, isChange, isLatestKey } from "../record/record-keys.js";
 import type { EntrySource } from "../tables/entries.js";
@@ -42,15 +41,14 @@ export class SplitDatabase implements Database {
   readonly #latest: SortedTables;
   /** This shortcut reads a change straight from LevelDB's table files. After a miss, LevelDB itself is asked. */
   readonly #unmapped: UnmappedReads;
-  readonly #tables: LevelTables;
   #lastPack = new LastPack();
 
   constructor(level: GatedLevel, latest: SortedTables, options: DatabaseOptions) {
-    this.upkeep = new LevelUpkeep(level);
+    const tables = new LevelTables(level.location);
+    this.upkeep = new LevelUpkeep(level, tables);
     this.#level = level;
     this.#changes = new CheckedLevel(level);
-    this.#tables = new LevelTables(level.location);
-    this.#unmapped = new UnmappedReads(level.location, this.#tables, options);
+    this.#unmapped = new UnmappedReads(level.location, tables, options);
     this.#latest = latest;
   }
 
@@ -89,9 +87,7 @@ export class SplitDatabase implements Database {
   }
 
   async tableChanges(options: IteratorOptions): Promise<RecordCursor> {
-    const range = { ...options, gte: startOfRead(this.#changes, options.gte) };
-    await this.#tables.follow();
-    return this.#changesOf(new MergedRuns(this.location, this.#tables.manifest, range), options);
+    return this.#changesOf(await this.#unmapped.records(options), options);
   }
 
   #changesOf(stored: RecordCursor, range: IteratorOptions): RecordCursor {

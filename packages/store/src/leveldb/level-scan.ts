@@ -9,7 +9,7 @@ import { cursorOver } from "../record/record-cursor.js";
 import type { RecordCursor, RecordRef } from "../record/record-cursor.js";
 import type { DatabaseIterator, IteratorOptions, LevelDatabase } from "../disk/database.js";
 import { nodeFileSystem } from "../disk/file-system.js";
-import { manifestPath, readManifest } from "./level-tables.js";
+import { manifestPath, readManifest, runsOf } from "./level-tables.js";
 import { MergedRuns } from "./merged-runs.js";
 
 const MIB = 1024 * 1024;
@@ -108,7 +108,12 @@ class LevelScan implements RecordCursor {
     try {
       if (this.#failure !== null) throw this.#failure.error;
       if (this.#tables === null) await readManifest(this.#manifest, this.#prefix.path, this.#prefix.bytes);
-      this.#tables ??= new MergedRuns(this.#level.location, this.#manifest, this.#options);
+      this.#tables ??= new MergedRuns(
+        this.#level.location,
+        runsOf(this.#manifest),
+        this.#manifest.lastSequence,
+        this.#options,
+      );
       // A closed LevelDB no longer keeps the files. Its iterator throws the right error.
       if (this.#level.status === "open") return await this.#tables.load();
     } catch (error) {

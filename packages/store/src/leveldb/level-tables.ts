@@ -27,6 +27,7 @@ export class LevelTables {
   readonly #location: string;
   #manifestName: string | null = null;
   #manifest = new LevelManifest();
+  #runs: Runs | null = null;
 
   constructor(location: string) {
     this.#location = location;
@@ -37,7 +38,7 @@ export class LevelTables {
   }
 
   runs(): Runs {
-    return runsOf(this.#manifest);
+    return (this.#runs ??= runsOf(this.#manifest));
   }
 
   /** Reads what has been added to the manifest since the last call, so that `runs` is up to date. */
@@ -61,6 +62,7 @@ export class LevelTables {
       const from = this.#manifest.readBytes;
       const log = readAt(join(this.#location, name), from, Buffer.allocUnsafe(length));
       this.#manifest.add(log);
+      if (from === 0 || log.length > 0) this.#runs = null;
       if (log.length < length) return;
       // If no record was completed, the record is longer than this step, so the next step reads twice as much.
       length = this.#manifest.readBytes === from ? 2 * length : STEP_BYTES;
@@ -108,12 +110,8 @@ export async function readManifest(
   }
 }
 
-/** Arranges the manifest's tables in runs: all of them, or those that meet `span`. */
-export function runsOf(manifest: LevelManifest, span?: KeySpan): Runs {
-  const tables = [...manifest.tables.values()].filter(
-    (table) =>
-      !span || (compare(table.largest, span.smallest) >= 0 && compare(table.smallest, span.largest) <= 0),
-  );
+export function runsOf(manifest: LevelManifest): Runs {
+  const tables = [...manifest.tables.values()];
   // The tables of level 0 may overlap, and a higher number is newer. Each other level is one run.
   const levelZero = tables.filter(({ level }) => level === 0).sort((a, b) => b.number - a.number);
   const levels: LevelTable[][] = [];

@@ -3,9 +3,9 @@ import { RecordRef } from "../record/record-cursor.js";
 import type { RecordCursor } from "../record/record-cursor.js";
 import { compareKeys } from "../tables/key-order.js";
 import { LastKey } from "../tables/last-key.js";
-import type { LevelManifest } from "./level-manifest.js";
 import { LevelRun } from "./level-run.js";
-import { runsOf } from "./level-tables.js";
+import { overlapping } from "./level-tables.js";
+import type { Runs } from "./level-tables.js";
 
 /**
  * Reads a range straight from the tables that a manifest lists, because LevelDB's binding takes three microseconds to
@@ -24,11 +24,12 @@ export class MergedRuns implements RecordCursor {
   readonly last = new LastKey();
   readonly #record = new RecordRef();
 
-  constructor(location: string, manifest: LevelManifest, options: IteratorOptions) {
+  /** `lastSequence` is that of the manifest from which `runs` comes. */
+  constructor(location: string, runs: Runs, lastSequence: number, options: IteratorOptions) {
     this.#options = options;
-    this.#lastSequence = manifest.lastSequence;
-    const runs = runsOf(manifest, { smallest: options.gte, largest: options.lt });
-    this.#unloadedRuns = runs.map((tables) => new LevelRun(location, tables, options));
+    this.#lastSequence = lastSequence;
+    const span = { smallest: options.gte, largest: options.lt };
+    this.#unloadedRuns = runs.map((run) => new LevelRun(location, overlapping(run, span), options));
   }
 
   next(): RecordRef | null {

@@ -11,7 +11,6 @@ import type { Runs } from "./level-tables.js";
 import { uncompressed } from "./snappy.js";
 
 /** Opening a file costs as much as reading a block. A file stays open only briefly, as it may have been deleted. */
-const FILES_MAX = 512;
 const OPEN_MS = 1_000;
 
 /**
@@ -24,6 +23,7 @@ const OPEN_MS = 1_000;
 export class TableReads {
   readonly #location: string;
   readonly #indexBytesMax: number;
+  readonly #filesMax: number;
   readonly #entry = new BlockEntry();
   readonly #reader = new VarintReader();
   readonly #scratch = new Scratch();
@@ -36,7 +36,8 @@ export class TableReads {
   /** The block read last is kept, because `getChange` may try two nearby keys, which are usually in one block. */
   #lastBlock: { readonly table: LevelTable; readonly at: number; readonly block: Buffer } | null = null;
 
-  constructor(location: string, indexBytesMax: number) {
+  constructor(location: string, indexBytesMax: number, filesMax = 0) {
+    this.#filesMax = filesMax;
     this.#location = location;
     this.#indexBytesMax = indexBytesMax;
   }
@@ -100,9 +101,9 @@ export class TableReads {
   }
 
   #fileOf({ number }: LevelTable, path: string): number | undefined {
-    if (!this.#files.has(number) && this.#files.size < FILES_MAX)
+    if (!this.#files.has(number) && this.#files.size < this.#filesMax)
       this.#files.set(number, openSync(path, "r"));
-    this.#closing ??= setTimeout(() => this.close(), OPEN_MS).unref();
+    if (this.#files.size > 0) this.#closing ??= setTimeout(() => this.close(), OPEN_MS).unref();
     return this.#files.get(number);
   }
 

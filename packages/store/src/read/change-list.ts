@@ -9,6 +9,7 @@ import { RecordHeader, damaged } from "../record/record.js";
 import { RecordRef, cursorOver } from "../record/record-cursor.js";
 import type { RecordCursor } from "../record/record-cursor.js";
 import { CHANGE_PREFIX_BYTES, changesIn } from "../record/record-keys.js";
+import { isTimeLeft, scanTurn } from "./scan-turns.js";
 import type { StoreParts } from "../store-parts.js";
 import { copyOf } from "../tables/entries.js";
 import { compareKeys } from "../tables/key-order.js";
@@ -27,7 +28,7 @@ type ChangesSource = Pick<StoreParts, "database" | "emptyRevisions" | "memtables
   readonly floor: number;
 };
 
-/** A list ends after the first revision that reaches one of these limits, or earlier. */
+/** A list ends after the first revision that reaches one of these limits, or where its source ends. */
 export interface ChangesLimit {
   readonly maxChanges: number;
   /** The limit on the total size of keys and values. */
@@ -36,8 +37,11 @@ export interface ChangesLimit {
   readonly fromFloor?: boolean;
   /** Lists only the changes of these keys. */
   readonly range?: KeyRange | undefined;
-  /** Ends the list before a revision that exceeds a limit, even if that is the first. */
-  readonly isStrict?: boolean;
+  /**
+   * Makes the list a shortcut for a scan. It then shares the scans' time (C5), has no values, and ends before a
+   * revision that exceeds a limit, even if that is the first.
+   */
+  readonly isForScan?: boolean;
 }
 
 export interface ChangeList {
@@ -94,11 +98,12 @@ async function listFromMemory(
       // Higher revisions may belong to an entry that is still being written, and must stay invisible.
       if (modRevision > last) break;
       if (!list.add(record)) return list.cut();
-      if (!list.needsTurn) continue;
+      const pause = list.pause();
+      if (pause === null) continue;
       simulator?.mark("a list of changes pauses in the memtables");
       // A flush may drop the memtables meanwhile.
       for (const lent of memories) lent.lend();
-      await nextTurn();
+      await pause;
     }
   }
   return list.end(Math.max(last + 1, from));
@@ -119,7 +124,8 @@ async function listStored(
         const { modRevision, sub } = list.read(record);
         tally.add(modRevision, sub, record.bytes[record.from] ?? 0);
         if (!list.add(record)) return list.cut();
-        if (list.needsTurn) await nextTurn();
+        const pause = list.pause();
+        if (pause !== null) await pause;
       }
     }
     tally.end(to - 1);
@@ -150,8 +156,11 @@ class WholeRevisions {
     this.#location = location;
   }
 
-  get needsTurn(): boolean {
-    return (this.#changes.length + this.#skipped) % CHANGES_PER_TURN === 0;
+  /** Returns what to await if the list has had enough of this event-loop turn (C5). */
+  pause(): Promise<void> | null {
+    const visited = this.#changes.length + this.#skipped;
+    if (this.#limit.isForScan !== true) return visited % CHANGES_PER_TURN === 0 ? nextTurn() : null;
+    return visited % ITERATED_PER_TURN === 1 && !isTimeLeft() ? scanTurn(false) : null;
   }
 
   /** Decodes the header of the change that `add` gets next. @throws {StoreCorruptError} it is malformed. */
@@ -164,14 +173,14 @@ class WholeRevisions {
   /** Returns false, and adds nothing, if the list has to end before the change. */
   add({ key, keyFrom, keyTo, bytes, to }: RecordRef): boolean {
     const header = this.#header;
-    const { isStrict, maxBytes, maxChanges } = this.#limit;
+    const { isForScan, maxBytes, maxChanges } = this.#limit;
     const count = this.#changes.length + this.#skipped * SKIPPED_WEIGHT;
     const isFull = count > 0 && (count >= maxChanges || this.#bytes >= maxBytes);
     if (header.modRevision !== this.#revision) {
       if (isFull) return false;
       this.#sortRevision();
       this.#revision = header.modRevision;
-    } else if (isFull && isStrict === true) {
+    } else if (isFull && isForScan === true) {
       this.#changes.length = this.#revisionFrom;
       this.#revision -= 1;
       return false;
@@ -188,10 +197,9 @@ class WholeRevisions {
       this.#bytes += size * SKIPPED_WEIGHT;
       return true;
     }
-    this.#changes.push(
-      changeOf(header, copyOf(key, userKeyFrom, keyTo), copyOf(bytes, header.valueFrom, to)),
-    );
-    this.#bytes += size;
+    const value = isForScan === true ? NO_BYTES : copyOf(bytes, header.valueFrom, to);
+    this.#changes.push(changeOf(header, copyOf(key, userKeyFrom, keyTo), value));
+    this.#bytes += isForScan === true ? keyTo - userKeyFrom + size * SKIPPED_WEIGHT : size;
     return true;
   }
 

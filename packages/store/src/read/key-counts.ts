@@ -10,7 +10,7 @@ const BOUNDS_BYTES_MAX = 2_048;
 const KEYS_MIN = tunable(512, [1]);
 /** A correction gives up beyond one change for this many keys, as a change costs more than counting a key. */
 const KEYS_PER_CHANGE = tunable(16, [1 / 64]);
-const LIST = { maxChanges: tunable(4_096, [4]), maxBytes: 1024 * 1024, isStrict: true };
+const LIST = { maxChanges: tunable(4_096, [4]), maxBytes: 1024 * 1024, isForScan: true };
 
 interface KeptCount {
   readonly start: string;
@@ -34,15 +34,13 @@ export class KeyCounts {
 
   /** Returns the count of just this range at just this revision, if it is kept. */
   known(range: KeyRange, revision: number): number | null {
-    const kept = this.#kept.get(nameOf(boundsOf(range)));
-    return kept?.revision === revision ? kept.count : null;
+    return this.#kept.get(nameOf({ ...boundsOf(range), revision }))?.count ?? null;
   }
 
   keep(range: KeyRange, revision: number, count: number): void {
     if (range.start.length + (range.end?.length ?? 0) > BOUNDS_BYTES_MAX) return;
-    const bounds = boundsOf(range);
-    this.#kept.delete(nameOf(bounds));
-    this.#kept.set(nameOf(bounds), { ...bounds, revision, count });
+    const kept = { ...boundsOf(range), revision, count };
+    this.#kept.set(nameOf(kept), kept);
     const [oldest = ""] = this.#kept.keys();
     if (this.#kept.size > COUNTS_MAX) this.#kept.delete(oldest);
   }
@@ -60,6 +58,8 @@ export class KeyCounts {
     const head = await walk(tail === null ? range : { start: range.start, end: start });
     if (head.count === null) return head;
     const count = head.count + (tail ?? 0);
+    // A range that is counted often must not crowd out the others.
+    if (kept !== null && head.count === 0 && kept.revision < revision) this.#kept.delete(nameOf(kept));
     if (count >= KEYS_MIN) this.keep(range, revision, count);
     return { ...head, count };
   }
@@ -103,6 +103,6 @@ function boundsOf({ start, end }: KeyRange): Pick<KeptCount, "start" | "end"> {
   return { start: asBuffer(start).toString("latin1"), end: end && asBuffer(end).toString("latin1") };
 }
 
-function nameOf({ start, end }: Pick<KeptCount, "start" | "end">): string {
-  return `${start.length} ${end?.length} ${start}${end}`;
+function nameOf({ start, end, revision }: Omit<KeptCount, "count">): string {
+  return `${revision} ${start.length} ${end?.length} ${start}${end}`;
 }

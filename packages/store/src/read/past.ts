@@ -17,6 +17,7 @@ import { isTimeLeft, scanTurn } from "./scan-turns.js";
 const PAGE_KEYS = tunable(20_000, [3, 8]);
 const PAGE_KEY_BYTES = 512 * 1024;
 const CHANGES_PER_READ = tunable(256, [2]);
+const FIRST_KEY = Buffer.of(0);
 const READ_AHEAD_BYTES = 64 * 1024;
 
 export interface LatestPage {
@@ -132,7 +133,9 @@ export class Past {
 
   /** Returns a change of the first revision from `revision` on that has any, or null. */
   async firstChangeFrom(revision: number): Promise<Version | null> {
-    const range = changesIn(revision, this.revision + 1);
+    // The start includes a key, because a bare revision is rounded down to the start of its pack of eight. The iterator
+    // would then read up to seven earlier revisions, which may be large, record by record.
+    const range = { ...changesIn(revision, this.revision + 1), gte: changeKey(revision, FIRST_KEY) };
     for await (const change of this.#changes(range, 1)) return change;
     return null;
   }

@@ -19,6 +19,11 @@ export function openFilesMax(limits: () => string = processLimits): number | nul
   return soft === undefined ? null : Number(soft);
 }
 
+/** Returns how many tables of the history the store may keep open, which is only a sixth of a low limit. */
+export function openTablesMax(filesMax = openFilesMax()): number {
+  return Math.min(512, Math.floor((filesMax ?? 0) / 6));
+}
+
 /** The limits on client connections, each of which uses a file descriptor. */
 export interface ConnectionLimits {
   readonly connections: number;

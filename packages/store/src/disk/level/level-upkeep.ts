@@ -6,8 +6,8 @@ import { StoreCorruptError, isError, messageOf } from "../../bytes/errors.js";
 import { EMPTY_RANGE } from "../../record/record-keys.js";
 import { nodeFileSystem } from "../file-system.js";
 import type { GatedLevel } from "./gated-level.js";
-import { LevelTables, manifestPath } from "../../leveldb/level-tables.js";
-import type { KeySpan, Runs } from "../../leveldb/level-tables.js";
+import { manifestPath } from "../../leveldb/level-tables.js";
+import type { KeySpan, LevelTables, Runs } from "../../leveldb/level-tables.js";
 import { TABLES_MIN, planTableMerges } from "./small-tables.js";
 import type { TableMerge } from "./small-tables.js";
 import { TableReads } from "../../leveldb/table-reads.js";
@@ -46,9 +46,9 @@ export class LevelUpkeep {
   #merges: TableMerge[] = [];
   #inspectAtFlushes = 0;
 
-  constructor(level: GatedLevel) {
+  constructor(level: GatedLevel, tables: LevelTables) {
     this.#level = level;
-    this.#tables = new LevelTables(level.location);
+    this.#tables = tables;
   }
 
   get isDue(): boolean {

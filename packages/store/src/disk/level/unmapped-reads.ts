@@ -2,7 +2,10 @@ import { performance } from "@raftkv/base/timers";
 import { unsealed } from "../../check/checked-level.js";
 import { isUnreadable } from "./level-failure.js";
 import { LastPack, getChange } from "../packs/change-packs.js";
-import type { DatabaseOptions } from "../database.js";
+import { startOfRead } from "../packs/change-cursor.js";
+import { MergedRuns } from "../../leveldb/merged-runs.js";
+import type { RecordCursor } from "../../record/record-cursor.js";
+import type { DatabaseOptions, IteratorOptions } from "../database.js";
 import type { LevelTables, Runs } from "../../leveldb/level-tables.js";
 import { TableReads } from "../../leveldb/table-reads.js";
 
@@ -20,7 +23,7 @@ const RENEW_MS = 5_000;
  */
 export class UnmappedReads {
   readonly location: string;
-  readonly #options: Pick<DatabaseOptions, "blockCacheBytes" | "mappedBytesMax">;
+  readonly #options: DatabaseOptions;
   readonly #tables: LevelTables;
   readonly #reads: TableReads;
   /** The listed tables. While this is empty, as for a small history, every read is left to LevelDB. */
@@ -29,15 +32,11 @@ export class UnmappedReads {
   #renewal: Promise<void> | null = null;
   #renewedMs = -Infinity;
 
-  constructor(
-    location: string,
-    tables: LevelTables,
-    options: Pick<DatabaseOptions, "blockCacheBytes" | "mappedBytesMax">,
-  ) {
+  constructor(location: string, tables: LevelTables, options: DatabaseOptions) {
     this.location = location;
     this.#options = options;
     this.#tables = tables;
-    this.#reads = new TableReads(location, options.blockCacheBytes);
+    this.#reads = new TableReads(location, options.blockCacheBytes, options.openTablesMax);
   }
 
   /** Returns the change with this key, or undefined if LevelDB must be asked. */
@@ -56,6 +55,14 @@ export class UnmappedReads {
       .catch(() => void (this.#runs = []))
       .finally(() => (this.#renewal = null));
     return undefined;
+  }
+
+  /** Opens a cursor over the tables' records that a `ChangeCursor` needs for a range, however small the history is. */
+  async records(options: IteratorOptions): Promise<RecordCursor> {
+    await this.#tables.follow();
+    const runs = this.#tables.runs();
+    const gte = startOfRead({ getSync: (key) => this.#reads.get(runs, key) }, options.gte);
+    return new MergedRuns(this.location, runs, this.#tables.manifest.lastSequence, { ...options, gte });
   }
 
   /** Call this after a rollback, because the changes that it has undone may be written again with other values (S3). */

@@ -99,7 +99,13 @@ export function unpacked(level: LevelDatabase, options: IteratorOptions): Databa
   if (options.lt.compare(ALL_CHANGES.gte) <= 0) return level.iterator(options);
   invariant(!options.reverse, "changes are read in ascending order");
   let wanted = 0;
-  const stored = level.iterator({ ...options, gte: startOfRead(level, options.gte) });
+  const { gte } = options;
+  // A read from the start of a revision does without the lookup, which would block.
+  const isAtRevision = gte[0] === CHANGE && gte.length === CHANGE_PREFIX_BYTES;
+  const stored = level.iterator({
+    ...options,
+    gte: isAtRevision ? packKey(revisionOfChange(gte)) : startOfRead(level, gte),
+  });
   const cursor = new ChangeCursor(
     cursorOver(stored, () => wanted),
     level.location,
@@ -127,7 +133,7 @@ export function unpacked(level: LevelDatabase, options: IteratorOptions): Databa
  * A read starts at the key of the pack that contains `gte`. If there is no such pack, it starts at `gte` itself, so
  * that it does not read earlier revisions, or the start of its own, which may be large.
  */
-export function startOfRead(level: LevelDatabase, gte: Buffer): Buffer {
+export function startOfRead(level: Pick<LevelDatabase, "getSync">, gte: Buffer): Buffer {
   if (gte[0] !== CHANGE || gte.length < CHANGE_PREFIX_BYTES) return gte;
   const keyOfPack = packKey(revisionOfChange(gte));
   return isPack(keyOfPack, level.getSync(keyOfPack) ?? NO_BYTES) ? keyOfPack : gte;
