@@ -1,6 +1,5 @@
-import { useState } from "preact/hooks";
 import { drafts, hasTyped, keepDraftsOf } from "./keys/drafts.js";
-import { Confirm } from "./parts/notices.js";
+import { Confirm, ask } from "./parts/notices.js";
 import type { Session } from "./parts/session.js";
 import { Text } from "./parts/text.js";
 import { currentTicket, dropEndedTicket, markLogOut } from "./parts/ticket.js";
@@ -8,7 +7,7 @@ import { currentTicket, dropEndedTicket, markLogOut } from "./parts/ticket.js";
 /** The reload leaves nothing of the user's in the page. The drafts go first, or the browser would offer to stay. */
 function followLogOut(): void {
   if (!dropEndedTicket()) return;
-  drafts.clear();
+  drafts.set(new Map());
   location.reload();
 }
 
@@ -16,8 +15,10 @@ dropEndedTicket();
 for (const event of ["storage", "pageshow"]) addEventListener(event, followLogOut);
 
 export function Account({ session: { isReadOnly, node, user } }: { session: Session }) {
-  const [isAsking, ask] = useState(false);
   const logOut = async (): Promise<void> => (markLogOut(), followLogOut());
+  const warning = (
+    <Confirm title="Discard what you have not saved?" verb="Discard and log out" isDangerous act={logOut} />
+  );
   keepDraftsOf(user);
   return (
     <div class="account">
@@ -36,16 +37,7 @@ export function Account({ session: { isReadOnly, node, user } }: { session: Sess
       </span>
       {/* A login by certificate has no ticket, and only the browser can end it. */}
       {user !== null && currentTicket() !== null && (
-        <button onClick={() => (hasTyped() ? ask(true) : void logOut())}>Log out</button>
-      )}
-      {isAsking && (
-        <Confirm
-          title="Discard what you have not saved?"
-          verb="Discard and log out"
-          isDangerous
-          act={logOut}
-          onClose={() => ask(false)}
-        />
+        <button onClick={() => (hasTyped() ? ask(warning) : void logOut())}>Log out</button>
       )}
     </div>
   );

@@ -6,11 +6,11 @@ import { Keys } from "./keys/keys.js";
 import { Leases } from "./leases.js";
 import { Login } from "./login.js";
 import { Members } from "./members.js";
-import { FailedLoads, useCall } from "./parts/calls.js";
-import type { FailedLoad, Result } from "./parts/calls.js";
-import { noteMove } from "./parts/change.js";
+import { failedLoads, recoveries, useCall } from "./parts/calls.js";
+import type { Loaded, Result } from "./parts/calls.js";
+import { heard, noteMove } from "./parts/change.js";
 import { clock } from "./parts/format.js";
-import { Empty } from "./parts/notices.js";
+import { Doubts, Empty, question } from "./parts/notices.js";
 import { hrefOf, useRoute } from "./parts/route.js";
 import { SessionContext } from "./parts/session.js";
 import type { Session } from "./parts/session.js";
@@ -33,11 +33,16 @@ const ELECTION_MS = 3_000;
 
 export function App() {
   const route = useRoute();
-  const { data, error, loadedMs, reload } = useCall("session", {}, SESSION);
-  const [failedLoads, setFailedLoads] = useState<FailedLoad[]>([]);
+  const { data, error, loadedMs } = useCall("session", {}, SESSION);
+  const dialog = question.use();
+  const failed = failedLoads.use();
   // The view stays in place while the node or the login is gone, so that nothing typed into it is lost.
   const kept = useRef<Session | null>(null);
-  if (data?.state === "admitted") kept.current = data;
+  if (data?.state === "admitted") {
+    kept.current = data;
+    heard.revision = data.revision;
+    heard.nodes.add(data.node);
+  }
   const session = kept.current;
   const isStranger = data?.state === "stranger";
   useEffect(() => {
@@ -47,18 +52,20 @@ export function App() {
   const view = route.view === "" ? VIEWS[0] : VIEWS.find(({ name }) => name === route.view);
   const title = `${view?.title ?? "Not found"} · ${session?.node ?? "raftkv"}`;
   useEffect(() => void (document.title = title), [title]);
-  const trouble = error?.message ?? troubleOf(data, failedLoads);
-  const isServed =
-    view?.needsNoLeader && error === null && data?.state === "admitted" && failedLoads.length === 0;
+  const trouble = error?.message ?? troubleOf(data, failed);
+  const isServed = view?.needsNoLeader && error === null && data?.state === "admitted" && failed.length === 0;
   const isStale = trouble !== null && isServed !== true;
   const lastFreshMs = useRef(Infinity);
   lastFreshMs.current = isStale
-    ? Math.min(lastFreshMs.current, ...failedLoads.map((load) => load.loadedMs))
+    ? Math.min(lastFreshMs.current, ...failed.map((load) => load.loadedMs))
     : loadedMs;
   const [hasLasted, setLasted] = useState(false);
   useEffect(() => {
     const timer = setTimeout(() => setLasted(trouble !== null), trouble === null ? 0 : ELECTION_MS);
-    return () => clearTimeout(timer);
+    return () => {
+      clearTimeout(timer);
+      if (trouble !== null) recoveries.set(recoveries.get() + 1);
+    };
   }, [trouble === null]);
   const hasBar = useRef(false);
   hasBar.current =
@@ -88,7 +95,7 @@ export function App() {
         <Outage reason={trouble} others={others} sinceMs={isStale ? lastFreshMs.current : Infinity} />
       )}
       <main>
-        {isStranger && <Login hasEnded={session !== null} onDone={reload} />}
+        {isStranger && <Login hasEnded={session !== null} />}
         {session !== null && (
           <SessionContext.Provider value={session} key={session.user}>
             <div hidden={isStranger} class={isStale ? "stale" : undefined}>
@@ -96,10 +103,10 @@ export function App() {
               {view === undefined ? (
                 <Empty>There is no view at this address.</Empty>
               ) : (
-                <FailedLoads.Provider value={setFailedLoads}>
-                  <view.View params={route.params} />
-                </FailedLoads.Provider>
+                <view.View params={route.params} />
               )}
+              {dialog}
+              <Doubts />
             </div>
           </SessionContext.Provider>
         )}
@@ -108,7 +115,10 @@ export function App() {
   );
 }
 
-function troubleOf(session: Result<"session"> | undefined, [failed]: FailedLoad[]): string | null {
+function troubleOf(
+  session: Result<"session"> | undefined,
+  [failed]: readonly Loaded<unknown>[],
+): string | null {
   if (session?.state === "noData") return `This node serves no data: ${session.reason}.`;
   if (session?.state !== "admitted") return null;
   return session.hasLeader ? (failed?.error?.message ?? null) : `${session.node} knows no leader.`;

@@ -6,6 +6,8 @@ import { Await, Empty, Panel, Table } from "./parts/notices.js";
 import { useSession } from "./parts/session.js";
 import { Escaped } from "./parts/text.js";
 
+const ATTEMPTS = <span class="muted">Refused and repeated attempts count too.</span>;
+
 export function Clients() {
   return useSession().isRoot ? <Loads /> : <Empty>Only root may see the clients.</Empty>;
 }
@@ -21,11 +23,11 @@ function Loads() {
               The clients of {missing.join(", ")} are missing.
             </p>
           )}
-          <Panel title="Now, per second">
+          <Panel title="Requests now, per second" actions={ATTEMPTS}>
             {seconds === null ? <Empty>Measuring…</Empty> : <Rows loads={recent} seconds={seconds} />}
           </Panel>
           <Holders recent={recent} seconds={seconds} />
-          <Panel title="Since the members started">
+          <Panel title="Requests since the members started" actions={ATTEMPTS}>
             <Rows loads={totals} seconds={1} />
           </Panel>
         </div>

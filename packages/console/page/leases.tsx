@@ -1,5 +1,5 @@
 import { Stamp } from "./keys/past.js";
-import { call, useCall, useLoad } from "./parts/calls.js";
+import { call, fullPage, useCall, useLoad } from "./parts/calls.js";
 import type { Result } from "./parts/calls.js";
 import { counted, duration, number } from "./parts/format.js";
 import { Await, Command, Empty, Pager, Panel, Table } from "./parts/notices.js";
@@ -13,21 +13,19 @@ const POLLING = { everyMs: 3_000, isCostly: true };
 export function Leases({ params }: { params: Params }) {
   const { isRoot } = useSession();
   const from = countIn(params["locks"]);
-  const locks = useLoad<Result<"locks">>(from, (signal) => firstLocks(from, signal), POLLING.everyMs, true);
-  const leases = useCall("leases", { from: countIn(params["from"]) }, POLLING);
-  const pager = (name: string, next: number | null) => (
-    <Pager
-      first={params[name] === undefined ? null : hrefOf("leases", { ...params, [name]: "" })}
-      next={next === null ? null : hrefOf("leases", { ...params, [name]: String(next) })}
-    />
+  const locks = useLoad(
+    from,
+    (signal) => fullPage(from, (at) => call("locks", { from: at }, signal)),
+    POLLING,
   );
+  const leases = useCall("leases", { from: countIn(params["from"]) }, POLLING);
   return (
     <div class="split">
-      <Panel title="Locks and elections">
+      <Panel title="Locks and elections" asked={params["locks"]}>
         <Await of={locks}>
           {(page) => (
             <>
-              {page.locks.length === 0 ? (
+              {page.rows.length === 0 ? (
                 <Empty>
                   {from > 0
                     ? "There are no further locks or elections."
@@ -37,19 +35,20 @@ export function Leases({ params }: { params: Params }) {
                   To hold a lock: <Command>raftkv lock backup -- sleep 60</Command>
                 </Empty>
               ) : (
-                <Table headings={["Name and line", "Token|number fixed wide-only", "Lease|number narrow"]}>
-                  {page.locks.map((lock) => (
+                <Table headings={["Name and line", "Token|number revision wide-only", "Lease|number narrow"]}>
+                  {page.rows.map((lock) => (
                     <Line key={lock.name} {...lock} />
                   ))}
                 </Table>
               )}
-              {pager("locks", page.next)}
+              <Pager view="leases" params={params} by="locks" next={page.next} />
             </>
           )}
         </Await>
       </Panel>
       <Panel
         title="Leases"
+        asked={params["from"]}
         actions={leases.data && <span class="muted">{number(leases.data.count)} in all</span>}
       >
         <Await of={leases}>
@@ -86,7 +85,7 @@ export function Leases({ params }: { params: Params }) {
                   ))}
                 </Table>
               )}
-              {pager("from", next)}
+              <Pager view="leases" params={params} by="from" next={next} />
             </>
           )}
         </Await>
@@ -95,14 +94,8 @@ export function Leases({ params }: { params: Params }) {
   );
 }
 
-/** Skips empty pages. One call scans a bounded number of leased keys, and may find no lock among them. */
-async function firstLocks(from: number, signal: AbortSignal): Promise<Result<"locks">> {
-  const page = await call("locks", { from }, signal);
-  return page.locks.length > 0 || page.next === null ? page : firstLocks(page.next, signal);
-}
-
 /** Shows the holders and the waiters of one lock or election. */
-function Line({ holders, isComplete, line, name, waiters }: Result<"locks">["locks"][number]) {
+function Line({ holders, isComplete, line, name, waiters }: Result<"locks">["rows"][number]) {
   const length = holders + waiters;
   return (
     <>

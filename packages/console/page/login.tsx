@@ -1,14 +1,11 @@
-import { call, useAction } from "./parts/calls.js";
+import { call, renew, useAction } from "./parts/calls.js";
 import { Problem, onSubmit } from "./parts/notices.js";
 import { setTicket } from "./parts/ticket.js";
 
-export function Login({ hasEnded, onDone }: { hasEnded: boolean; onDone: () => void }) {
+export function Login({ hasEnded }: { hasEnded: boolean }) {
   const { error, isBusy, run } = useAction();
   const logIn = onSubmit(({ password = "", user = "" }) =>
-    run(async () => {
-      setTicket((await call("login", { user, password })).ticket);
-      onDone();
-    }),
+    run(async () => setTicket((await call("login", { user, password })).ticket), renew),
   );
   return (
     <form class="panel login" onSubmit={logIn}>

@@ -1,10 +1,10 @@
-import { useState } from "preact/hooks";
 import { call, useCall } from "./parts/calls.js";
 import type { Result } from "./parts/calls.js";
+import { change } from "./parts/change.js";
 import { number } from "./parts/format.js";
-import { Await, Command, Confirm, Empty, Panel, Table } from "./parts/notices.js";
+import { Await, Command, Confirm, Empty, Panel, Table, ask } from "./parts/notices.js";
 import { useSession } from "./parts/session.js";
-import { Escaped, Text } from "./parts/text.js";
+import { Escaped, Name } from "./parts/text.js";
 
 type Member = Result<"members">[number];
 type Permission = Result<"users">["roles"][number]["permissions"][number];
@@ -54,19 +54,14 @@ export function Members() {
 function MemberList() {
   const { isReadOnly, isRoot } = useSession();
   const loaded = useCall("members", {}, { everyMs: 2_000 });
-  const [question, ask] = useState<{ change: keyof typeof CHANGES; name: string } | null>(null);
   // Only a current answer of the leader says who is alive.
   const asKnown = (member: Member): Member =>
     loaded.error === null && member.alive !== null
       ? member
       : { ...member, alive: null, leader: false, lag: null };
   const action = (member: Member) => {
-    const change = isRoot && !isReadOnly ? changeFor(member) : null;
-    return (
-      change !== null && (
-        <button onClick={() => ask({ change, name: member.name })}>{CHANGES[change].verb}…</button>
-      )
-    );
+    const kind = isRoot && !isReadOnly ? changeFor(member) : null;
+    return kind && <button onClick={() => askTo(kind, member.name)}>{CHANGES[kind].verb}…</button>;
   };
   return (
     <Panel title="Members">
@@ -102,21 +97,22 @@ function MemberList() {
           </Table>
         )}
       </Await>
-      {question !== null && (
-        <Confirm
-          title={
-            question.change === "promote"
-              ? `Promote ${question.name} to a voter?`
-              : `Make ${question.name} the leader?`
-          }
-          verb={CHANGES[question.change].verb}
-          act={() => call(question.change, { name: question.name }).then(loaded.reload)}
-          onClose={() => ask(null)}
-        >
-          <p>{CHANGES[question.change].effect}</p>
-        </Confirm>
-      )}
     </Panel>
+  );
+}
+
+function askTo(kind: keyof typeof CHANGES, name: string): void {
+  const role = kind === "promote" ? "a voter" : "the leader";
+  // The leader makes these changes in its own time, so a look can show only that they have not been made yet.
+  const look = async () => {
+    const member = (await call("members", {})).find((each) => each.name === name);
+    return (kind === "promote" ? member?.role === "voter" : member?.leader) || `It is not ${role} now.`;
+  };
+  const act = () => change(`${name} as ${role}`, () => call(kind, { name }), look);
+  ask(
+    <Confirm title={`Make ${name} ${role}?`} verb={CHANGES[kind].verb} act={act}>
+      <p>{CHANGES[kind].effect}</p>
+    </Confirm>,
   );
 }
 
@@ -190,11 +186,7 @@ function Users() {
 }
 
 function Allowed({ access, end, start }: Permission) {
-  const key = (bytes: string) => (
-    <span class="mono">
-      <Text bytes={bytes} />
-    </span>
-  );
+  const key = (bytes: string) => <Name bytes={bytes} />;
   const isPrefix = end === start.slice(0, -1) + String.fromCharCode(start.charCodeAt(start.length - 1) + 1);
   const keys = (() => {
     if (end === null) return start <= "\0" ? "all keys" : ["the keys from ", key(start), " on"];

@@ -4,7 +4,7 @@ import type { ServerResponse } from "node:http";
 import { bodiesOf } from "@raftkv/node";
 import type { Limits } from "@raftkv/protocol";
 import { Refusal } from "./replies.js";
-import type { ConsoleUser } from "./console-user.js";
+import type { ConsoleUser, View } from "./console-user.js";
 
 /** JSON spells a control character with six bytes. */
 const BYTES_PER_BYTE = 6;
@@ -22,12 +22,13 @@ interface Sent {
 }
 type Received = Omit<Sent, "key" | "place" | "value"> & Record<"key" | "place" | "value", Buffer>;
 type Fields = Readonly<Record<string, keyof Sent>>;
+type Given<Takes extends Fields> = { readonly [Name in keyof Takes]: Received[Takes[Name]] };
 
 export interface Call<Takes extends Fields = Fields, Result = unknown> {
   /** An `open` call needs no login, and a `write` is refused while the console is read-only. */
   readonly kind: "open" | "read" | "write";
   readonly takes: Takes;
-  run(user: ConsoleUser, given: { readonly [Name in keyof Takes]: Received[Takes[Name]] }): Promise<Result>;
+  run(user: ConsoleUser, given: Given<Takes>): Promise<Result>;
 }
 
 export type ArgumentsOf<Of extends Call> = { readonly [Name in keyof Of["takes"]]: Sent[Of["takes"][Name]] };
@@ -38,6 +39,14 @@ export function defineCall<const Takes extends Fields, Result>(
   call: Call<Takes, Result>,
 ): Call<Takes, Result> {
   return call;
+}
+
+/** Defines a call that is one linearizable read, which needs only a login. `run` leaves out what the user may not read. */
+export function defineRead<const Takes extends Fields, Result>(
+  takes: Takes,
+  run: (view: View, given: Given<Takes>) => Result | Promise<Result>,
+): Call<Takes, Result> {
+  return { kind: "read", takes, run: (user, given) => user.read("login", (view) => run(view, given)) };
 }
 
 export { byteString } from "@raftkv/protocol";

@@ -3,7 +3,7 @@ import type { Command, CommandResult, Rights, Viewer } from "@raftkv/fsm";
 import type { AccessLevel, Login, Read, Service, ServiceConnection, ServiceData } from "@raftkv/node";
 import { refusalOf } from "@raftkv/node";
 import { REPLY_ERROR } from "@raftkv/protocol";
-import type { Compare, Reply, TxnOp, WireRequest } from "@raftkv/protocol";
+import type { Reply, WireRequest } from "@raftkv/protocol";
 import { Refusal } from "./replies.js";
 
 /** The page sends its login in a header, not in a cookie, so the browser never adds it to another site's request. */
@@ -115,10 +115,10 @@ export class ConsoleUser {
     });
   }
 
-  /** Every change that the page makes depends on what its user has seen. Resolves with false if `compare` fails. */
-  async commit(compare: Compare, operations: readonly TxnOp[]): Promise<boolean> {
-    return (await this.write({ kind: "txn", compares: [compare], then: operations, else: [] }, "txn"))
-      .succeeded;
+  /** Ends the request without a reply. The node passes none of its writes on any more. */
+  abandon(): void {
+    this.#response.destroy();
+    this.#connection?.close();
   }
 
   write<Kind extends CommandResult["kind"]>(

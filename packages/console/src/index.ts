@@ -4,6 +4,7 @@ import { addressLimits, formatHostPort, openFilesMax, withinFiles } from "@raftk
 import { CallBudget } from "./budget.js";
 import { argumentsOf } from "./call.js";
 import type { Call } from "./call.js";
+import { beginAttempt } from "./calls/attempts.js";
 import { CALLS } from "./calls/calls.js";
 import { checkCall, checkHost, modeOf } from "./guard.js";
 import { PageFiles } from "./page-files.js";
@@ -60,6 +61,7 @@ async function serveCall(
   if (call.kind === "write" && modeOf(service) !== "on")
     throw new Refusal("READ_ONLY", "this console is read-only: start the node with --console on");
   budget.enter(user.isAdmitted ? "admitted" : "anonymous", user.sender, response);
+  if (call.kind === "write") beginAttempt(user, response);
   const result = await call.run(user, await argumentsOf(call, user, response));
   if (call.kind === "read") budget.checkUnread();
   sendJson(response, 200, result);

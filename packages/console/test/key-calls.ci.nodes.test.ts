@@ -246,7 +246,7 @@ describe("the console's calls for keys", () => {
       call("job", { ...queue, id: "1" }),
       call("changeJob", { ...queue, action: "remove", revision: 99, state: "dead", id: "1" }),
       call("changeJobs", { ...queue, action: "remove", revision: 99, state: "waiting", nowMs: 0, after: "" }),
-      call("addJob", { ...queue, data: "1", priority: "low", delayMs: 0 }),
+      call("addJob", { ...queue, id: "new", data: "1", priority: "low", delayMs: 0 }),
       call("setPause", { ...queue, isPaused: 1 }),
       call("setPause", { ...queue, namespace: "public/", isPaused: 1 }),
       call("unschedule", { ...queue, schedule: "a" }),

@@ -82,13 +82,13 @@ describe("the console's calls about the past (A10)", () => {
     const answers = [
       await call("deletions", { prefix: "", revision: 0 }),
       await call("versions", { key: "team/a", revision: 0 }),
-      await call("undo", { revision, from: "", writes: 1 }),
+      await call("undelete", { prefix: "", revision, from: "", writes: 1 }),
     ];
     expect(JSON.stringify(answers))
       .to.contain('"hidden"')
       .and.not.match(/root|secret|probe|127\./);
     expect(answers[2]).to.deep.include({
-      keys: ["team/a"],
+      restored: 1,
       skipped: [{ key: "public/a", reason: "denied" }],
     });
     const all = { by: "", fromRevision: 2, toRevision: 0, keepsUndos: 0, from: "", writes: 0 };

@@ -92,7 +92,7 @@ async function pressKeyButtons(call: Caller, from: number, revisions: number[]):
     "recently deleted",
   ).to.deep.equal([]);
   for (const one of revisions) {
-    await call("undo", { revision: one, from: "", writes: 1 });
+    await call("undelete", { ...place, revision: one, writes: 1 });
     await call("undoKey", { revision: one, key: "shop/queues/ledger/ordered/ann/1", writes: 1 });
   }
   await call("revert", {
@@ -199,7 +199,7 @@ describeInBrowser("every tool, over a plain and an ordered queue (C35, F15)", ()
       .and.have.property("oldestWaitingMs")
       .above(0);
     for (const refused of [
-      call("addJob", { ...LEDGER, data: "1", priority: "normal", delayMs: 0 }),
+      call("addJob", { ...LEDGER, id: "new", data: "1", priority: "normal", delayMs: 0 }),
       call("changeJob", { ...seen, id: "page-all" }),
       call("changeJobs", { ...seen, after: "" }),
     ].map(codeOf))

@@ -124,7 +124,7 @@ describe("the console's calls for queues", () => {
   async function changeAllAfterLateJob(call: Caller, action: string, state: string): Promise<number> {
     const { nowMs, revision } = await call("jobs", { ...MAIL, state, after: "" });
     const delayMs = state === "delayed" ? HOUR_MS : 0;
-    await call("addJob", { ...MAIL, data: '"late"', priority: "high", delayMs });
+    await call("addJob", { ...MAIL, id: `late-${state}`, data: '"late"', priority: "high", delayMs });
     const change = { ...MAIL, action, state, nowMs, revision };
     let changed = 0;
     for (let after: string | null = ""; after !== null;) {
@@ -140,7 +140,7 @@ describe("the console's calls for queues", () => {
     const shop = client.namespace("shop/");
     for (const name of ["mail", "mail2"]) await shop.queue(name).add(0);
     for (const key of ["queues/stray", "queues/a/b"]) await shop.put(key, "");
-    expect((await call("queues", { namespace: "shop/", from: "" })).names).to.deep.equal(["mail", "mail2"]);
+    expect((await call("queues", { namespace: "shop/", from: "" })).rows).to.deep.equal(["mail", "mail2"]);
     expect(await call("namespacedQueues", { after: "" })).to.deep.equal({
       queues: ["mail", "mail2"].map((name) => ({ namespace: "shop/", name })),
       next: null,
@@ -172,7 +172,7 @@ describe("the console's calls for queues", () => {
     expect(await call("queueStatus", queue))
       .to.deep.include({ waiting: 3, active: 1, delayed: 1, dead: 2, cut: [] })
       .and.include(await mail.counts());
-    expect((await call("locks", { from: 0 })).locks, "a worker is not a lock").to.deep.equal([]);
+    expect((await call("locks", { from: 0 })).rows, "a worker is not a lock").to.deep.equal([]);
 
     const { jobs, revision } = await call("jobs", { ...queue, state: "dead", after: "" });
     const rows = jobs.map(({ id, error, failures, data }) => ({ id, error, failures, jsonBytes: data?.of }));
@@ -215,7 +215,7 @@ describe("the console's calls for queues", () => {
   it("refuses data that is not exact JSON, an unknown job and an unknown state", async () => {
     const { client, call } = await setUp();
     await client.queue("mail").add("another job");
-    const add = (data: string) => call("addJob", { ...MAIL, data, priority: "low", delayMs: 0 });
+    const add = (data: string) => call("addJob", { ...MAIL, id: "new", data, priority: "low", delayMs: 0 });
     expect(await codeOf(add("late"))).to.equal("INVALID_VALUE");
     expect(await codeOf(add('{"id":12345678901234567890}'))).to.equal("INVALID_VALUE");
     expect(await codeOf(call("job", { ...MAIL, id: "none" }))).to.equal("JOB_NOT_FOUND");
@@ -276,7 +276,7 @@ describe("the console's calls for members, locks and leases", () => {
         const lease = await client.lease({ ttlSeconds: 600 });
         await client.put(`${name}/${lease.id.toString(16)}`, value, { lease });
       }
-    const { locks } = await call("locks", { from: 0 });
+    const { rows: locks } = await call("locks", { from: 0 });
     expect(locks.map(({ line }) => line.map(({ place }) => place[0]).join(""))).to.deep.equal([
       "hw",
       "h".repeat(10).padEnd(20, "w"),
@@ -297,9 +297,9 @@ describe("the console's calls for members, locks and leases", () => {
 
     const first = await call("locks", { from: 0 });
     const rest = await call("locks", { from: first.next ?? 0 });
-    expect(new Set([...first.locks, ...rest.locks].map(({ name }) => name)).size).to.equal(1 + 30);
+    expect(new Set([...first.rows, ...rest.rows].map(({ name }) => name)).size).to.equal(1 + 30);
     expect(rest.next).to.equal(null);
-    const line = first.locks.find(({ name }) => name === "vote")?.line;
+    const line = first.rows.find(({ name }) => name === "vote")?.line;
     expect(line?.map(({ value }) => value)).to.deep.equal([`host-${newer.id}`, `host-${older.id}`]);
 
     // Each of the 30 locks has a lease of its own.

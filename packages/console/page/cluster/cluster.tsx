@@ -14,7 +14,7 @@ const EVENTS_SHOWN = 8;
 const SIGNS = { good: "✓", warn: "!", bad: "✕" };
 
 export function Cluster() {
-  const loaded = useLoad("cluster", load, POLL_MS);
+  const loaded = useLoad("cluster", load, { everyMs: POLL_MS });
   return <Await of={loaded}>{(state) => <Overview state={loaded.error ? outdated(state) : state} />}</Await>;
 }
 

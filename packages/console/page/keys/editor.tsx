@@ -7,9 +7,8 @@ import { Panel, Problem, onSubmit } from "../parts/notices.js";
 import { go, hrefOf } from "../parts/route.js";
 import type { Params } from "../parts/route.js";
 import { Difference } from "./difference.js";
-import { draftOf, editableText, useDraft } from "./drafts.js";
+import { LINE_END, asText, draftOf, drafts, saveDraft, setDraft } from "./drafts.js";
 import type { Draft, Version } from "./drafts.js";
-import { LINE_END, endsIn, withLineEnds } from "./line-ends.js";
 import { write } from "./write.js";
 
 export const RECREATED =
@@ -19,8 +18,8 @@ const PAUSE_MS = 600;
 const NOTHING: Version = { value: "", modRevision: 0 };
 
 /** Returns null if the draft is malformed hex. */
-function bytesOf({ isHex, text }: Draft): string | null {
-  return isHex ? fromHex(text) : fromText(text);
+function bytesOf({ isHex, lineEnd, text }: Draft): string | null {
+  return isHex ? fromHex(text) : fromText(text.replaceAll("\n", lineEnd ?? "\n"));
 }
 
 /** @throws {CallError} if the draft is malformed hex. */
@@ -31,19 +30,17 @@ function valueOf(draft: Draft): string {
   return value;
 }
 
-/** Converts the draft between text and hex. Returns null if the other form cannot represent the same bytes. */
-function toggled(draft: Draft): Draft | null {
-  const bytes = bytesOf(draft);
-  const text = bytes === null ? null : draft.isHex ? editableText(bytes) : toHex(bytes);
-  return text === null ? null : { ...draft, isHex: !draft.isHex, text };
+/** Returns a draft in hex as text, with line ends of the `chosen` kind if given. Returns null if that cannot be. */
+function textOf({ text }: Draft, chosen?: string) {
+  const bytes = fromHex(text);
+  return bytes === null ? null : asText(chosen === undefined ? bytes : bytes.replace(LINE_END, chosen));
 }
 
-/** Checks whether the draft can switch between text and hex, and whether it is JSON. This reads the whole value. */
-function factsOf(draft: Draft): { mayToggle: boolean; isJson: boolean } {
-  const { isHex, text } = draft;
-  // Every text can be shown as bytes.
-  if (!isHex) return { mayToggle: true, isJson: isJson(text) };
-  return { mayToggle: toggled(draft) !== null, isJson: isJson(toText(fromHex(text) ?? "")) };
+/** Checks whether the draft can be text, or could be with other line ends, and whether it is JSON. It reads it all. */
+function factsOf(draft: Draft): { isText: boolean; isMixed: boolean; isJson: boolean } {
+  const text = draft.isHex ? textOf(draft, "\n")?.text : draft.text;
+  const isText = !draft.isHex || textOf(draft) !== null;
+  return { isText, isMixed: !isText && text !== undefined, isJson: isJson(text ?? null) };
 }
 
 /** Debounces a draft: returns a short one at once, and a long one only after the typing has paused. */
@@ -59,38 +56,25 @@ function useSettled(draft: Draft): Draft {
   return settled.current;
 }
 
-function ValueField({
-  draft,
-  isBusy,
-  setDraft,
-}: {
-  draft: Draft;
-  isBusy: boolean;
-  setDraft: (draft: Draft) => void;
-}) {
-  const { isHex, text } = draft;
-  const [pasted, copied] = [useRef(""), useRef("")];
-  const noteCopy = ({ currentTarget: field }: { currentTarget: HTMLTextAreaElement }): void =>
-    void (copied.current = field.value.slice(field.selectionStart, field.selectionEnd));
-  const shown = text.replace(LINE_END, "\n");
-  /** The drafts from before changes of line ends, by what the field showed. An undo returns to one of them. */
-  const earlier = useRef(new Map<string, Draft>()).current;
-  const ends = new Set(endsIn(text));
-  const [end = draft.lineEnd] = ends;
-  const isMixed = ends.size > 1 || end === "\r";
-  const lineEnd = isMixed || isHex ? draft.lineEnd : end;
-  const edit = (field: HTMLTextAreaElement, { inputType }: InputEvent): void => {
-    // Lines that are moved within the field come back with the system's line ends, so they count as typed.
-    const isForeign =
-      inputType === "insertFromPaste" && pasted.current.replace(LINE_END, "\n") !== copied.current;
-    const before = !isForeign && /^history|Paste$/.test(inputType) ? earlier.get(field.value) : undefined;
-    const edited = before?.text ?? withLineEnds(field, { text, lineEnd }, isForeign ? pasted.current : "");
-    if (earlier.has(shown) || endsIn(edited).join() !== endsIn(text).join()) earlier.set(shown, draft);
-    setDraft({ ...draft, text: edited, lineEnd: before?.lineEnd ?? lineEnd, isTouched: true });
+function ValueField({ draft, name }: { name: string; draft: Draft }) {
+  const { isHex, isSaving, lineEnd, text } = draft;
+  const update = (changed: Partial<Draft> | null): void =>
+    setDraft(name, { ...(drafts.get().get(name) ?? draft), ...changed });
+  const choose = (chosen: string): void =>
+    update({ ...(isHex && textOf(draft, chosen)), lineEnd: chosen, isTouched: true });
+  const adoptLineEnd = ({ clipboardData }: ClipboardEvent): void => {
+    const [first] = clipboardData?.getData("text/plain").match(/\r?\n/) ?? [];
+    if (text === "" && lineEnd === null && first !== undefined && !isSaving) update({ lineEnd: first });
   };
-  const choose = (chosen: string): void => {
-    earlier.clear();
-    setDraft({ ...draft, text: text.replace(LINE_END, chosen), lineEnd: chosen, isTouched: true });
+  // A text field would give only LF to the clipboard.
+  const copy = (event: ClipboardEvent): void => {
+    const { selectionEnd, selectionStart } = event.target as HTMLTextAreaElement;
+    if (lineEnd !== "\r\n" || selectionStart === selectionEnd) return;
+    event.clipboardData?.setData(
+      "text/plain",
+      text.slice(selectionStart, selectionEnd).replace(LINE_END, lineEnd),
+    );
+    event.preventDefault();
   };
   const settled = useSettled(draft);
   const facts = useMemo(() => factsOf(settled), [settled]);
@@ -101,24 +85,23 @@ function ValueField({
         {isHex ? "Value, in hex" : "Value"}
         <textarea
           rows={12}
-          readOnly={isBusy}
-          value={shown}
+          readOnly={isSaving}
+          value={text}
           spellcheck={false}
-          onCopy={noteCopy}
-          onCut={noteCopy}
-          onPaste={(event) => (pasted.current = event.clipboardData?.getData("text/plain") ?? "")}
-          onInput={(event) => edit(event.currentTarget, event)}
+          onCopy={copy}
+          onPaste={adoptLineEnd}
+          onInput={({ currentTarget }) => update({ text: currentTarget.value, isTouched: true })}
         />
       </label>
-      {!isHex && (
+      {(!isHex || facts.isMixed) && (
         <label class="check">
           Line ends
           <select
-            value={isMixed ? "" : end}
-            disabled={isBusy}
+            value={isHex ? "" : (lineEnd ?? "\n")}
+            disabled={isSaving}
             onChange={(event) => choose(event.currentTarget.value)}
           >
-            {isMixed && <option value="">Mixed or CR</option>}
+            {isHex && <option value="">Mixed or CR: choose one to edit as text</option>}
             <option value={"\n"}>LF</option>
             <option value={"\r\n"}>CRLF</option>
           </select>
@@ -128,8 +111,8 @@ function ValueField({
         <input
           type="checkbox"
           checked={isHex}
-          disabled={isBusy || (isHex && !facts.mayToggle)}
-          onChange={() => setDraft(toggled(draft) ?? { ...draft })}
+          disabled={isSaving || (isHex && !facts.isText)}
+          onChange={() => update(isHex ? textOf(draft) : { text: toHex(valueOf(draft)), isHex: true })}
         />
         Edit as bytes
       </label>
@@ -142,104 +125,92 @@ function ValueField({
   );
 }
 
+interface ButtonsProps {
+  readonly draft: Draft;
+  readonly verb: string;
+  readonly isBlocked?: boolean;
+  readonly onDiscard: () => void;
+}
+
+function Buttons({ draft: { isSaving }, isBlocked = false, onDiscard, verb }: ButtonsProps) {
+  return (
+    <div class="bar">
+      <button class="primary" disabled={isSaving || isBlocked}>
+        {isSaving ? "Saving…" : verb}
+      </button>
+      <button type="button" disabled={isSaving} onClick={onDiscard}>
+        Discard
+      </button>
+    </div>
+  );
+}
+
 interface EditorProps {
   readonly name: string;
   readonly draft: Draft;
-  readonly current: Version | null;
-  readonly setDraft: (draft: Draft | null) => void;
-  readonly onSaved: () => void;
+  /** Null if the key does not exist, and undefined while the node has not said. */
+  readonly current: Version | null | undefined;
 }
 
 /** Saves only over a version that the user has seen. After a conflict, it shows the draft and the other change. */
-export function Editor({ current, draft, name, onSaved, setDraft }: EditorProps) {
-  const { error, isBusy, run } = useAction();
-  const theirs = current ?? NOTHING;
-  const hasConflict = theirs.modRevision !== draft.base.modRevision;
-  const isOwnChange = hasConflict && !isBusy && current !== null && draft.sent.includes(current.value);
-  // A save whose reply was lost has arrived. Anything typed since then remains as an edit of that version.
-  useEffect(() => {
-    if (isOwnChange) setDraft(bytesOf(draft) === theirs.value ? null : { ...draft, base: theirs, sent: [] });
-  }, [isOwnChange]);
-  const save = onSubmit(() =>
-    run(async () => {
-      const sent = valueOf(draft);
-      setDraft({ ...draft, sent: [...draft.sent, sent] });
-      await write(name, sent, draft.base.modRevision).finally(onSaved);
-      setDraft(null);
-    }),
-  );
+export function Editor({ current, draft, name }: EditorProps) {
+  const { error, run } = useAction();
+  const theirs = current === undefined ? draft.base : (current ?? NOTHING);
+  const hasConflict = theirs.modRevision !== draft.base.modRevision && !draft.isSaving;
+  const save = () => saveDraft(name, draft, () => write(name, valueOf(draft), draft.base.modRevision));
   return (
-    <form class="form" onSubmit={save}>
-      <ValueField draft={draft} isBusy={isBusy} setDraft={setDraft} />
-      <div class="bar">
-        <button class="primary" disabled={isBusy || hasConflict}>
-          Save
-        </button>
-        <button type="button" onClick={() => setDraft(null)}>
-          Discard
-        </button>
-      </div>
-      {hasConflict && !isBusy && !isOwnChange && (
+    <form class="form" onSubmit={onSubmit(() => run(save))}>
+      <ValueField name={name} draft={draft} />
+      <Buttons draft={draft} verb="Save" isBlocked={hasConflict} onDiscard={() => setDraft(name, null)} />
+      {hasConflict && (
         <div class="notice warn" role="alert">
           <p>
             {current === null ? "This key has expired or been deleted" : "Somebody has changed this key"}{" "}
-            while you were editing it. It does not hold your text. Copy what you need from the change, and
-            then continue.
+            while you were editing it. Copy what you need from the change, and then continue.
           </p>
           {current === null && <p>{RECREATED}</p>}
           <Difference from={draft.base.value} to={theirs.value} />
-          <button type="button" onClick={() => setDraft({ ...draft, base: theirs, sent: [] })}>
+          <button type="button" onClick={() => setDraft(name, { ...draft, base: theirs })}>
             Continue with my text
           </button>
         </div>
       )}
-      <Problem error={error?.code === "CONFLICT" ? null : error} isChange />
+      <Problem error={error?.code === "CONFLICT" ? null : error} />
     </form>
   );
 }
 
-export function NewKey({ here, onChanged }: { here: Params; onChanged: () => void }) {
-  const { error, isBusy, run } = useAction();
-  const [kept, setDraft] = useDraft("");
-  const draft = kept ?? draftOf(NOTHING, toText(here["prefix"] ?? "") ?? "");
+export function NewKey({ here }: { here: Params }) {
+  const { error, run } = useAction();
+  const draft = drafts.use().get("") ?? draftOf(NOTHING);
+  const typed = { key: draft.key ?? toText(here["prefix"] ?? "") ?? "", ttl: draft.ttl };
+  const key = fromText(typed.key);
   const field = (name: "key" | "ttl") => ({
-    value: draft[name],
+    value: typed[name],
+    readOnly: draft.isSaving,
     onInput: ({ currentTarget }: { currentTarget: HTMLInputElement }) =>
-      setDraft({ ...draft, [name]: currentTarget.value, isTouched: true }),
+      setDraft("", { ...draft, [name]: currentTarget.value, isTouched: true }),
   });
-  const create = onSubmit(() =>
-    run(async () => {
-      const key = fromText(draft.key);
-      const ttlMs = msOf(draft.ttl);
-      if (draft.ttl !== "" && !(ttlMs > 0))
-        throw new CallError("INVALID_ARGUMENT", "A time to live is a number of seconds above 0.");
-      await write(key, valueOf(draft), 0, ttlMs);
-      setDraft(null);
-      onChanged();
-      go("keys", { ...here, key });
-    }),
-  );
+  const create = async (): Promise<boolean> => {
+    const ttlMs = msOf(draft.ttl);
+    if (draft.ttl !== "" && !(ttlMs > 0))
+      throw new CallError("INVALID_ARGUMENT", "A time to live is a number of seconds above 0.");
+    return saveDraft("", { ...draft, ...typed }, () => write(key, valueOf(draft), 0, ttlMs));
+  };
   return (
-    <Panel title="New key">
-      <form class="form" onSubmit={create}>
+    <Panel title="New key" closed={hrefOf("keys", here)}>
+      <form class="form" onSubmit={onSubmit(() => run(create, () => go("keys", { ...here, key })))}>
         <label>
           Key
           <input class="mono" required spellcheck={false} autocapitalize="off" {...field("key")} />
         </label>
-        <ValueField draft={draft} isBusy={isBusy} setDraft={setDraft} />
+        <ValueField name="" draft={draft} />
         <label>
           Time to live, in seconds
           <input inputMode="decimal" placeholder="None" {...field("ttl")} />
         </label>
-        <div class="bar">
-          <button class="primary" disabled={isBusy}>
-            Create
-          </button>
-          <a class="button" href={hrefOf("keys", here)} onClick={() => setDraft(null)}>
-            Discard
-          </a>
-        </div>
-        <Problem error={error} isChange />
+        <Buttons draft={draft} verb="Create" onDiscard={() => (setDraft("", null), go("keys", here))} />
+        <Problem error={error} />
       </form>
     </Panel>
   );

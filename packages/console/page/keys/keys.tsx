@@ -1,14 +1,16 @@
 // The Keys view. It lists the keys and folders under a prefix, beside a panel that the route selects: one key, a new
 // key, the recent deletions, or the revert form.
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import type { Row } from "../../src/calls/key-lists.js";
-import { fromText, toLossyText } from "../parts/bytes.js";
+import { toLossyText } from "../parts/bytes.js";
+import { renew } from "../parts/calls.js";
 import { counted, number, size } from "../parts/format.js";
-import { Empty, Pager, Problem, Table, onSubmit } from "../parts/notices.js";
-import { countIn, go, hrefOf } from "../parts/route.js";
+import { Empty, Pager, Problem, Search, Table, ask } from "../parts/notices.js";
+import { go, hrefOf } from "../parts/route.js";
 import type { Params } from "../parts/route.js";
 import { useSession } from "../parts/session.js";
 import { Text } from "../parts/text.js";
+import { drafts } from "./drafts.js";
 import { NewKey } from "./editor.js";
 import { Key } from "./key.js";
 import { useListing } from "./listing.js";
@@ -20,18 +22,10 @@ import { Sizes } from "./sizes.js";
 export function Keys({ params }: { params: Params }) {
   const { find = "", from = "", key, prefix = "" } = params;
   const { isReadOnly, isRoot } = useSession();
-  const [round, setRound] = useState(0);
   const [showsSizes, showSizes] = useState(false);
-  const [asking, ask] = useState<{ readonly about: "delete" | "export"; readonly prefix: string } | null>(
-    null,
-  );
-  const reload = (): void => setRound((count) => count + 1);
   const text = toLossyText(find);
-  const { countAll, error, isDone, may, next, rows, searched } = useListing({ prefix, from, text }, round);
-  const mayWrite = !isReadOnly && (isRoot || may.create);
-  // The field follows the address without being replaced, so that it keeps the focus.
-  const searchField = useRef<HTMLInputElement>(null);
-  useEffect(() => searchField.current?.form?.reset(), [find, prefix]);
+  const { countAll, error, isDone, may, next, rows, searched } = useListing({ prefix, from, text });
+  const mayWrite = !isReadOnly && (isRoot || may.create || Boolean(drafts.get().get("")));
   const here = { prefix, find, from };
   const isNew = params["new"] !== undefined && !isReadOnly;
   const showsDeleted = params["deleted"] !== undefined;
@@ -48,15 +42,16 @@ export function Keys({ params }: { params: Params }) {
       <section class="panel" aria-label="List of keys">
         <div class="bar">
           <Path prefix={prefix} />
-          <button onClick={reload}>Refresh</button>
+          <button onClick={renew}>Refresh</button>
           {isRoot && (
             <button aria-pressed={showsSizes} onClick={() => showSizes(!showsSizes)}>
               Sizes
             </button>
           )}
-          <button onClick={() => ask({ about: "export", prefix })}>Export…</button>
-          {!isReadOnly && (isRoot || may.remove) && prefix !== "" && (
-            <button onClick={() => ask({ about: "delete", prefix })}>Delete all…</button>
+          {/* These two act on the whole folder, which a search does not show. */}
+          {find === "" && <button onClick={() => ask(<ExportPrefix prefix={prefix} />)}>Export…</button>}
+          {find === "" && !isReadOnly && (isRoot || may.remove) && prefix !== "" && (
+            <button onClick={() => ask(<DeletePrefix prefix={prefix} />)}>Delete all…</button>
           )}
           {mayWrite && (
             <a class="button primary" href={hrefOf("keys", { ...here, new: "1" })}>
@@ -64,22 +59,13 @@ export function Keys({ params }: { params: Params }) {
             </a>
           )}
         </div>
-        {showsSizes && <Sizes key={round} prefix={prefix} />}
-        <form
-          class="bar"
-          role="search"
-          onSubmit={onSubmit((fields) => go("keys", { prefix, find: fromText(fields["find"] ?? "") }))}
+        {showsSizes && <Sizes prefix={prefix} />}
+        <Search
+          key={prefix}
+          label="Any part of a key"
+          value={find}
+          onSearch={(typed) => go("keys", { prefix, find: typed })}
         >
-          <input
-            class="grow"
-            ref={searchField}
-            name="find"
-            type="search"
-            defaultValue={text}
-            aria-label="Part of a key"
-            placeholder="Any part of a key"
-            spellcheck={false}
-          />
           <button>Search</button>
           <a class="button" href={hrefOf("keys", { ...here, deleted: "1" })}>
             Recently deleted
@@ -89,7 +75,7 @@ export function Keys({ params }: { params: Params }) {
               Revert changes
             </a>
           )}
-        </form>
+        </Search>
         {rows.length > 0 && (
           <Table headings={["Key|half", "Value|wide-only", "Size|number fixed"]}>
             {rows.map((row) => (
@@ -119,35 +105,26 @@ export function Keys({ params }: { params: Params }) {
           </p>
         )}
         <Pager
-          first={from === "" ? null : hrefOf("keys", { prefix, find })}
-          next={next === null || !isDone ? null : hrefOf("keys", { ...here, from: next })}
+          view="keys"
+          params={here}
+          by="from"
+          next={isDone ? next : null}
           labels={["First page", find === "" ? "Next page" : "Search further"]}
         />
       </section>
       {isNew ? (
-        <NewKey key={prefix} here={here} onChanged={reload} />
+        <NewKey key={prefix} here={here} />
       ) : showsRevert ? (
-        <Revert key={prefix} prefix={prefix} closed={closed} onChanged={reload} />
+        <Revert key={prefix} prefix={prefix} closed={closed} />
       ) : showsDeleted ? (
-        <RecentlyDeleted key={prefix} mayUndo={mayWrite} prefix={prefix} closed={closed} onChanged={reload} />
+        <RecentlyDeleted key={prefix} mayUndo={mayWrite} route={params} closed={closed} />
       ) : key === undefined ? (
         <section class="panel placeholder" aria-label="Key">
           <Empty>Choose a key to see its value and its earlier versions.</Empty>
         </section>
       ) : (
-        <Key
-          key={key}
-          name={key}
-          revision={countIn(params["revision"])}
-          here={here}
-          closed={closed}
-          onChanged={reload}
-        />
+        <Key key={key} name={key} route={params} closed={closed} />
       )}
-      {asking?.about === "delete" && (
-        <DeletePrefix prefix={asking.prefix} onClose={() => (ask(null), reload())} />
-      )}
-      {asking?.about === "export" && <ExportPrefix prefix={asking.prefix} onClose={() => ask(null)} />}
     </div>
   );
 }

@@ -1,10 +1,10 @@
 // These parts show who changed keys and when, and let the user undo a revision.
-import { useState } from "preact/hooks";
 import { call, useCall } from "../parts/calls.js";
 import type { Result } from "../parts/calls.js";
 import { number, time } from "../parts/format.js";
-import { Await, Empty, Panel, Table } from "../parts/notices.js";
-import { hrefOf } from "../parts/route.js";
+import { Await, Empty, Pager, Panel, Table, ask } from "../parts/notices.js";
+import { countIn, hrefOf } from "../parts/route.js";
+import type { Params } from "../parts/route.js";
 import { Escaped, Text } from "../parts/text.js";
 import { Undo } from "./undo.js";
 
@@ -38,31 +38,24 @@ export function Stamp({ of }: { of: Pick<Deletion, "author" | "isTimeApproximate
 export function RecentlyDeleted({
   closed,
   mayUndo,
-  onChanged,
-  prefix,
+  route,
 }: {
-  prefix: string;
+  route: Params;
   closed: string;
   mayUndo: boolean;
-  onChanged: () => void;
 }) {
-  const [revision, setRevision] = useState(0);
-  const [undoing, setUndoing] = useState<number | null>(null);
-  const loaded = useCall("deletions", { prefix, revision });
-  const close = (): void => {
-    setUndoing(null);
-    loaded.reload();
-    onChanged();
-  };
+  const { older, prefix = "" } = route;
+  const loaded = useCall("deletions", { prefix, revision: countIn(older) });
+  const undo = (revision: number): void =>
+    ask(
+      <Undo
+        question={`Bring back what revision ${revision} has deleted here?`}
+        what={`the undo of the deletion at revision ${revision}`}
+        page={(at, signal) => call("undelete", { prefix, revision, ...at }, signal)}
+      />,
+    );
   return (
-    <Panel
-      title="Recently deleted"
-      actions={
-        <a class="button" href={closed}>
-          Close
-        </a>
-      }
-    >
+    <Panel title="Recently deleted" closed={closed}>
       <Await of={loaded}>
         {({ hasFolded, next, rows }) => (
           <>
@@ -87,33 +80,16 @@ export function RecentlyDeleted({
                       <Stamp of={row} />
                     </td>
                     <td class="number">{number(row.count)}</td>
-                    <td>{mayUndo && <button onClick={() => setUndoing(row.revision)}>Undo…</button>}</td>
+                    <td>{mayUndo && <button onClick={() => undo(row.revision)}>Undo…</button>}</td>
                   </tr>
                 ))}
               </Table>
             )}
             {hasFolded && <p class="muted padded">The keys of queues and locks are left out.</p>}
-            {(revision !== 0 || next !== null) && (
-              <div class="bar">
-                <span class="grow" />
-                {revision !== 0 && <button onClick={() => setRevision(0)}>Newest</button>}
-                {next !== null && (
-                  <button class="turns-page" onClick={() => setRevision(next)}>
-                    Older
-                  </button>
-                )}
-              </div>
-            )}
+            <Pager view="keys" params={route} by="older" next={next} labels={["Newest", "Older"]} />
           </>
         )}
       </Await>
-      {undoing !== null && (
-        <Undo
-          question={`Undo revision ${undoing}?`}
-          page={(at, signal) => call("undo", { revision: undoing, ...at }, signal)}
-          onClose={close}
-        />
-      )}
     </Panel>
   );
 }

@@ -1,15 +1,16 @@
 // The dialog that previews an undo or a revert, and carries it out once the user confirms.
 import { useState } from "preact/hooks";
-import { CallError, useLoad } from "../parts/calls.js";
+import { CallError, steps, useLoad } from "../parts/calls.js";
 import type { Result } from "../parts/calls.js";
 import { change } from "../parts/change.js";
+import type { Finding } from "../parts/change.js";
 import { counted, number } from "../parts/format.js";
 import { Confirm, Problem, Table } from "../parts/notices.js";
-import { Text } from "../parts/text.js";
+import { Name, Text } from "../parts/text.js";
 
-type Outcome = Omit<Result<"undo">, "keys" | "next">;
+type Outcome = Omit<Result<"revert">, "next">;
 /** Handles one page of keys, starting at `from`. With `writes: 0` it is a dry run. */
-type Page = (at: { from: string; writes: 0 | 1 }, signal: AbortSignal | null) => Promise<Result<"undo">>;
+type Page = (at: { from: string; writes: 0 | 1 }, signal: AbortSignal | null) => Promise<Result<"revert">>;
 
 const REASONS: Readonly<Record<Outcome["skipped"][number]["reason"], string>> = {
   changed: "has changed since",
@@ -27,12 +28,11 @@ const KEYS_SHOWN = 10;
 async function allPages(
   page: Page,
   writes: 0 | 1,
-  onStep: (sum: Outcome) => void,
-  signal: AbortSignal | null,
-): Promise<Outcome> {
+  onStep?: (sum: Outcome) => void,
+  signal: AbortSignal | null = null,
+) {
   let sum = NOTHING;
-  for (let from: string | null = ""; from !== null;) {
-    const step: Result<"undo"> = await page({ from, writes }, signal);
+  for await (const step of steps("", (from) => page({ from, writes }, signal))) {
     sum = {
       restored: sum.restored + step.restored,
       unchanged: sum.unchanged + step.unchanged,
@@ -40,18 +40,20 @@ async function allPages(
       preview: [...sum.preview, ...step.preview].slice(0, KEYS_SHOWN),
       skipped: [...sum.skipped, ...step.skipped].slice(0, KEYS_SHOWN),
     };
-    onStep(sum);
-    from = step.next;
+    onStep?.(sum);
   }
   return sum;
 }
 
-export function Undo({ onClose, page, question }: { question: string; page: Page; onClose: () => void }) {
+/** `what` names the change, as for `change`. */
+export function Undo({ page, question, what }: { question: string; what: string; page: Page }) {
   const [seen, setSeen] = useState(NOTHING);
   const [reverted, setReverted] = useState<number | null>(null);
-  const { data: plan, error } = useLoad(question, (signal) => allPages(page, 0, setSeen, signal));
+  const { data: plan, error } = useLoad(question, (signal) => allPages(page, 0, setSeen, signal), {
+    isFixed: true,
+  });
   const revert = async (): Promise<void> => {
-    const done = await allPages(page, 1, ({ restored }) => setReverted(restored), null);
+    const done = await allPages(page, 1, ({ restored }) => setReverted(restored));
     if (done.skippedCount <= seen.skippedCount) return;
     setSeen({ ...done, restored: seen.restored });
     throw new CallError(
@@ -59,9 +61,11 @@ export function Undo({ onClose, page, question }: { question: string; page: Page
       "More keys have changed since the check. They were skipped, and the others are reverted.",
     );
   };
-  const isReverted = async (): Promise<boolean> => {
-    const left = await allPages(page, 0, () => undefined, null);
-    return left.restored === 0 && left.skippedCount <= seen.skippedCount;
+  const look = async (): Promise<Finding> => {
+    const left = await allPages(page, 0);
+    if (left.restored === seen.restored && left.unchanged === seen.unchanged) return false;
+    if (left.restored === 0 && left.skippedCount <= seen.skippedCount) return true;
+    return `Of ${keys}, ${number(left.restored)} can still be reverted. The others are reverted, or have changed since.`;
   };
   const keys = counted(seen.restored, "key");
   const title =
@@ -74,8 +78,7 @@ export function Undo({ onClose, page, question }: { question: string; page: Page
     <Confirm
       title={title}
       verb={plan === undefined || seen.restored === 0 ? null : `Revert ${keys}`}
-      act={() => change(["revert", question], revert, isReverted)}
-      onClose={onClose}
+      act={() => change(what, revert, look)}
     >
       {seen.preview.length > 0 && (
         <Table headings={["Key", "Now", "Afterwards"]}>
@@ -106,10 +109,7 @@ export function Undo({ onClose, page, question }: { question: string; page: Page
           <ul>
             {seen.skipped.map(({ key, reason }) => (
               <li key={key}>
-                <span class="mono">
-                  <Text bytes={key} />
-                </span>{" "}
-                {REASONS[reason]}
+                <Name bytes={key} /> {REASONS[reason]}
               </li>
             ))}
           </ul>

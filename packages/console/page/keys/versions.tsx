@@ -1,67 +1,60 @@
 // A key's version history, from which the user can open or restore a version, or undo the last change.
-import { useState } from "preact/hooks";
 import { call, useCall, useLoad } from "../parts/calls.js";
 import type { Result } from "../parts/calls.js";
 import { size } from "../parts/format.js";
-import { Await, Confirm, Empty, Panel, Table } from "../parts/notices.js";
+import { Await, Confirm, Empty, Pager, Panel, Table, ask } from "../parts/notices.js";
+import { countIn, go, hrefOf } from "../parts/route.js";
+import type { Params } from "../parts/route.js";
 import { Text, Value } from "../parts/text.js";
 import { Difference } from "./difference.js";
+import type { Version } from "./drafts.js";
 import { RECREATED } from "./editor.js";
 import { Stamp } from "./past.js";
 import { Undo } from "./undo.js";
+import { write } from "./write.js";
 
-interface VersionsProps<Current> {
+interface VersionsProps {
   readonly name: string;
-  /** The revision of the current version, or 0 if the key does not exist. */
-  readonly newest: number;
-  /** The revision of the version that is open, or 0. */
-  readonly chosen: number;
-  readonly current: Current | null;
-  readonly onUndone: () => void;
-  readonly hrefOf: (revision: number) => string;
-  /** Writes an earlier value over `over`. It is null if the user may not. */
-  readonly onRestore: ((value: string, over: Current | null) => Promise<void>) | null;
+  /** The route of the key's panel. `revision` is the version that is open, and `older` is where the list begins. */
+  readonly route: Params;
+  readonly current: Version | null;
+  readonly mayChange: boolean;
 }
 
-export function Versions<Current extends { value: string; modRevision: number }>(
-  props: VersionsProps<Current>,
-) {
-  const { chosen, hrefOf, name, newest } = props;
-  const [undoing, setUndoing] = useState<number | null>(null);
-  const [from, setFrom] = useState<number | null>(null);
+export function Versions(props: VersionsProps) {
+  const { current, mayChange, name, route } = props;
+  const [chosen, from] = [countIn(route["revision"]), countIn(route["older"])];
+  const newest = current?.modRevision ?? 0;
   // The list keeps its rows while a newer one loads, so that a busy key does not make it flicker.
   const loaded = useLoad<Result<"versions"> & { revision: number }>(
     [name, from],
     async (signal, previous) => {
-      const revision = from ?? newest;
+      const revision = from || newest;
       return previous?.revision === revision && revision !== 0
         ? previous
         : { ...(await call("versions", { key: name, revision }, signal)), revision };
     },
-    newest === 0 ? 1_000 : 250,
+    { everyMs: newest === 0 ? 1_000 : 250 },
   );
+  const linkTo = (revision: number): string => hrefOf("keys", { ...route, revision: String(revision) });
   const last = loaded.data?.rows[0];
+  const undo = (revision: number): void =>
+    ask(
+      <Undo
+        question={`Undo revision ${revision} for this key?`}
+        what={`the undo of the last change to ${name}`}
+        page={({ writes }, signal) => call("undoKey", { revision, key: name, writes }, signal)}
+      />,
+    );
+  const mayUndo =
+    mayChange && from === 0 && last !== undefined && last.modRevision > (loaded.data?.floor ?? 0);
   if (last === undefined && newest === 0 && chosen === 0) return null;
   return (
     <>
-      {undoing !== null && (
-        <Undo
-          question={`Undo revision ${undoing} for this key?`}
-          page={({ writes }, signal) => call("undoKey", { revision: undoing, key: name, writes }, signal)}
-          onClose={() => (setUndoing(null), props.onUndone())}
-        />
-      )}
-      {chosen !== 0 && <Earlier key={chosen} {...props} onRestored={() => setFrom(null)} />}
+      {chosen !== 0 && <Earlier key={chosen} {...props} chosen={chosen} />}
       <Panel
         title="Versions"
-        actions={
-          props.onRestore !== null &&
-          from === null &&
-          last !== undefined &&
-          last.modRevision > (loaded.data?.floor ?? 0) && (
-            <button onClick={() => setUndoing(last.modRevision)}>Undo the last change…</button>
-          )
-        }
+        actions={mayUndo && <button onClick={() => undo(last.modRevision)}>Undo the last change…</button>}
       >
         <Await of={loaded}>
           {({ next, rows }) => (
@@ -71,14 +64,14 @@ export function Versions<Current extends { value: string; modRevision: number }>
                   headings={[
                     "Version|fixed",
                     "Value",
-                    "Revision|number fixed wide-only",
+                    "Revision|number revision wide-only",
                     "Size|number narrow",
                   ]}
                 >
                   {rows.map(({ bytes, modRevision, preview, version, ...stamp }) => (
                     <tr key={modRevision} class={modRevision === chosen ? "chosen" : undefined}>
                       <td>
-                        {version === 0 ? "Deleted" : <a href={hrefOf(modRevision)}>Version {version}</a>}
+                        {version === 0 ? "Deleted" : <a href={linkTo(modRevision)}>Version {version}</a>}
                       </td>
                       <td>
                         <span class="line mono cut muted">
@@ -95,17 +88,7 @@ export function Versions<Current extends { value: string; modRevision: number }>
               {next === null && rows.at(-1)?.version !== 1 && (
                 <p class="muted padded">Earlier versions have been compacted.</p>
               )}
-              {(from !== null || next !== null) && (
-                <div class="bar">
-                  <span class="grow" />
-                  {from !== null && <button onClick={() => setFrom(null)}>Newest</button>}
-                  {next !== null && (
-                    <button class="turns-page" onClick={() => setFrom(next)}>
-                      Older
-                    </button>
-                  )}
-                </div>
-              )}
+              <Pager view="keys" params={route} by="older" next={next} labels={["Newest", "Older"]} />
             </>
           )}
         </Await>
@@ -114,30 +97,31 @@ export function Versions<Current extends { value: string; modRevision: number }>
   );
 }
 
-function Earlier<Current extends { value: string }>({
-  chosen,
-  current,
-  hrefOf,
-  name,
-  onRestore,
-  onRestored,
-}: VersionsProps<Current> & { onRestored: () => void }) {
+function Earlier({ chosen, current, mayChange, name, route }: VersionsProps & { chosen: number }) {
   const loaded = useCall("get", { key: name, revision: chosen, known: 0 });
-  // The dialog remembers the version that was current when it opened, so that no later change is overwritten unseen.
-  const [question, ask] = useState<{ readonly over: Current | null } | null>(null);
   const value = loaded.data?.entry?.value ?? null;
-  const actions = (
-    <>
-      {onRestore !== null && value !== null && value !== current?.value && (
-        <button onClick={() => ask({ over: current })}>Restore…</button>
-      )}
-      <a class="button" href={hrefOf(0)}>
-        Close
-      </a>
-    </>
+  // The dialog keeps the version that was current when it opened, so that no later change is overwritten unseen.
+  const restore = (earlier: string): void =>
+    ask(
+      <Confirm
+        title={`Restore the value of revision ${chosen}?`}
+        verb="Restore"
+        act={() => write(name, earlier, current?.modRevision ?? 0)}
+        onDone={() => go("keys", { ...route, revision: "", older: "" })}
+      >
+        <p>{current === null ? RECREATED : "The value is written as a new version."}</p>
+        <Difference from={current?.value ?? ""} to={earlier} />
+      </Confirm>,
+    );
+  const actions = mayChange && value !== null && value !== current?.value && (
+    <button onClick={() => restore(value)}>Restore…</button>
   );
   return (
-    <Panel title={`At revision ${chosen}`} actions={actions}>
+    <Panel
+      title={`At revision ${chosen}`}
+      actions={actions}
+      closed={hrefOf("keys", { ...route, revision: "" })}
+    >
       <Await of={loaded}>
         {() =>
           value === null ? (
@@ -155,17 +139,6 @@ function Earlier<Current extends { value: string }>({
           )
         }
       </Await>
-      {question !== null && onRestore !== null && value !== null && (
-        <Confirm
-          title={`Restore the value of revision ${chosen}?`}
-          verb="Restore"
-          act={() => onRestore(value, question.over).then(onRestored)}
-          onClose={() => ask(null)}
-        >
-          <p>{question.over === null ? RECREATED : "The value is written as a new version."}</p>
-          <Difference from={question.over?.value ?? ""} to={value} />
-        </Confirm>
-      )}
     </Panel>
   );
 }

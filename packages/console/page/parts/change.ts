@@ -1,14 +1,29 @@
-// What all changes share: a click acts once, and a lost reply is followed by a look at what has happened.
-import { CallError } from "./calls.js";
+// What all changes share: a click acts once, the view is renewed, and a lost reply is followed by a look at what is
+// stored.
+import { CallError, call, isOutage, pause, renew } from "./calls.js";
+import { shared } from "./shared.js";
 
-export const UNKNOWN = ["NO_ANSWER", "OUTCOME_UNKNOWN"];
-const IN_DOUBT =
-  "The attempt that got no answer may have been made, but something has changed since. Look at it again.";
-/** The changes whose replies were lost. They outlast their forms, as drafts do. */
-export const inDoubt = new Set<string>();
+/** Whether a change was saved. If what is stored does not prove either, a sentence says what is known. */
+export type Finding = boolean | string;
+
+/** A change whose reply was lost. `what` is a byte string, and `finding` is null until the node answers again. */
+interface Doubt {
+  readonly what: string;
+  finding: Finding | null;
+}
+
+const UNKNOWN = ["NO_ANSWER", "OUTCOME_UNKNOWN"];
+const SEVERAL_NODES =
+  "It is not stored now, but several nodes answer at this address, and one may still save it.";
+export const CHANGED_SINCE = "Something else has changed it since, which may have been before or after.";
 /** Nobody who aims at a button reacts to its move in less than this. */
 const REACTION_MS = 500;
 let movedMs = -Infinity;
+
+/** Doubts outlast their forms, as drafts do. */
+export const doubts = shared<readonly Doubt[]>([]);
+/** The last revision that the page has heard of, and the nodes that have answered it. */
+export const heard = { revision: 0, nodes: new Set<string>() };
 
 addEventListener("click", ignoreMisplacedPress, { capture: true });
 
@@ -23,30 +38,69 @@ export function noteMove(): void {
 function ignoreMisplacedPress(event: MouseEvent): void {
   const hits = (selector: string): boolean => (event.target as Element).closest(selector) !== null;
   const hasMoved = performance.now() - movedMs < REACTION_MS;
-  if ((event.detail > 1 && hits("button:not(.turns-page)")) || (hasMoved && hits(".actions button"))) {
+  if ((event.detail > 1 && hits("button")) || (hasMoved && hits(".actions button"))) {
     event.stopPropagation();
     event.preventDefault();
   }
 }
 
 /**
- * Sends the change that `identity` describes. Once a reply has been lost, a failure no longer shows that nothing was
- * done, so `isMade` then reads back whether things are as the user wanted.
+ * Sends a change, and resolves with whether it is known to be saved. If a reply is lost, this waits for the node, and
+ * then lets `look` read what is stored. `since` is a revision from before the change.
+ * @throws {CallError} the change was refused.
  */
 export async function change(
-  identity: unknown[],
+  what: string,
   send: () => Promise<unknown>,
-  isMade: () => Promise<boolean>,
-) {
-  const id = JSON.stringify(identity);
+  look: (since: number) => Promise<Finding>,
+): Promise<boolean> {
+  const since = heard.revision;
+  doubts.set(doubts.get().filter(({ finding }) => finding === null));
   try {
     await send();
+    return true;
   } catch (error) {
-    const { code } = error as CallError;
-    if (UNKNOWN.includes(code)) inDoubt.add(id);
-    if (!inDoubt.has(id)) throw error;
-    const isOutdated = code === "CONFLICT" || code === "JOB_NOT_FOUND";
-    if (!(await isMade().catch(() => false))) throw isOutdated ? new CallError("CONFLICT", IN_DOUBT) : error;
+    if (!(error instanceof CallError && UNKNOWN.includes(error.code))) throw error;
+    const doubt: Doubt = { what, finding: null };
+    doubts.set([...doubts.get(), doubt]);
+    doubt.finding = await readBack(error.attempt, () => look(since));
+    doubts.set([...doubts.get()]);
+    return doubt.finding === true;
+  } finally {
+    renew();
   }
-  inDoubt.delete(id);
+}
+
+async function readBack(attempt: number, look: () => Promise<Finding>): Promise<Finding> {
+  try {
+    heard.nodes.add((await call("settle", { attempt })).node);
+    const finding = await look();
+    return finding === false && heard.nodes.size > 1 ? SEVERAL_NODES : finding;
+  } catch (thrown) {
+    const error = thrown as CallError;
+    const willPass = [...UNKNOWN, "UNAUTHENTICATED"].includes(error.code);
+    if (!willPass && !isOutage(error.code)) return `The page could not look (${error.code}).`;
+    await pause();
+    return readBack(attempt, look);
+  }
+}
+
+/** Reads back the deletion of a key that existed at the revision `since`. */
+export async function lookAtDeletion(key: string, since: number): Promise<Finding> {
+  const { entry } = await call("get", { key, revision: 0, known: 0 });
+  return entry === null || (entry.createRevision > since && CHANGED_SINCE);
+}
+
+/** Reads back a put that was sent after the revision `since`. `isOurs` judges the key, if it has been written since. */
+export async function lookAtPut(
+  key: string,
+  since: number,
+  isOurs: (entry: { value: string | null; expires: boolean } | null) => boolean,
+): Promise<Finding> {
+  const { entry } = await call("get", { key, revision: 0, known: 0 });
+  if (entry !== null) return entry.modRevision > since && (isOurs(entry) || CHANGED_SINCE);
+  // The key may have come and gone, which only the history shows.
+  const { floor, rows } = await call("versions", { key, revision: 0 });
+  if (rows[0] === undefined) return floor > since && "The key is missing, and its history is compacted.";
+  return rows[0].modRevision > since && (isOurs(null) || CHANGED_SINCE);
 }

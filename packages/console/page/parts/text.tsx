@@ -37,6 +37,15 @@ export function Text({ bytes, of = bytes.length }: { bytes: string; of?: number 
   );
 }
 
+/** Shows a key or a prefix among other text. */
+export function Name({ bytes }: { bytes: string }) {
+  return (
+    <span class="mono">
+      <Text bytes={bytes} />
+    </span>
+  );
+}
+
 type Form = "JSON" | "Text" | "Bytes";
 
 /** Shows a value in the form that suits it, and lets the user choose another. */

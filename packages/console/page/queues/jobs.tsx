@@ -1,31 +1,21 @@
 // The jobs of one state, and a single job with all that is stored about it.
 import type { ComponentChildren } from "preact";
-import { useState } from "preact/hooks";
-import { fromText, toLossyText } from "../parts/bytes.js";
-import { call, useCall } from "../parts/calls.js";
-import type { CallError, Result, useAction } from "../parts/calls.js";
-import { change } from "../parts/change.js";
+import { fromText } from "../parts/bytes.js";
+import { useCall } from "../parts/calls.js";
+import type { useAction } from "../parts/calls.js";
 import { counted, duration, time } from "../parts/format.js";
-import { Await, Confirm, Empty, Pager } from "../parts/notices.js";
-import { go, hrefOf } from "../parts/route.js";
+import { Await, Empty, Pager, ask } from "../parts/notices.js";
+import { hrefOf } from "../parts/route.js";
 import { Escaped, Text, Value } from "../parts/text.js";
-import { AddJob, ChangeAll, DropItems, VERBS } from "./questions.js";
-import type { Action } from "./questions.js";
+import { AddJob, ChangeAll, RemoveJob, VERBS, changeJob } from "./questions.js";
+import type { Action, Job } from "./questions.js";
 import { POLLING } from "./states.js";
 import type { QueueAddress, State, Status } from "./states.js";
 
-type Job = Result<"job">["job"];
-
-/** The moment at which the user has seen a job. */
-interface Seen {
-  readonly revision: number;
-  readonly nowMs: number;
-}
-
 interface Shared {
   readonly queue: QueueAddress;
+  readonly status: Status;
   readonly mayWrite: boolean;
-  readonly onChange: () => void;
   /** The start of a job. The queue holds its state, since the row may leave before its error is read. */
   readonly starting: ReturnType<typeof useAction>;
 }
@@ -42,80 +32,54 @@ const BEHIND =
 /** The action that lets a job in this state run. */
 const STARTS: Partial<Record<State, Action>> = { dead: "retry", delayed: "promote" };
 
-export function JobList({
-  after,
-  state,
-  status,
-  ...shared
-}: Shared & { state: State; status: Status; after: string }) {
-  const { mayWrite, queue } = shared;
+export function JobList({ after, state, ...shared }: Shared & { state: State; after: string }) {
+  const { mayWrite, queue, status } = shared;
   const loaded = useCall("jobs", { ...queue, state, after }, POLLING);
-  const [asked, ask] = useState<{ action: Action; status: Status } | null>(null);
-  const onChange = (): void => (loaded.reload(), shared.onChange());
   const start = STARTS[state];
-  const here = { ...queue, state };
   const hasKeys = status.ordered === true && state !== "done";
   const none = hasKeys && state === "waiting" && status.waiting > 0 ? BEHIND : NONE[state];
   const actions = [...(start === undefined ? [] : [start]), ...(hasKeys ? [] : ["remove" as const])];
+  const changeAll = (action: Action) => ask(<ChangeAll {...shared} state={state} action={action} />);
   return (
-    <>
-      <Await of={loaded}>
-        {({ jobs, next, nowMs, revision }) => (
-          <>
-            {jobs.length === 0 && next === null && (
-              <Empty>{after === "" ? none : "There are no more jobs."}</Empty>
-            )}
-            {jobs.length > 0 && mayWrite && state !== "active" && actions.length > 0 && (
-              <div class="bar">
-                <span class="grow" />
-                {actions.map((action) => (
-                  <button key={action} onClick={() => ask({ action, status })}>
-                    {VERBS[action].all}…
-                  </button>
-                ))}
-              </div>
-            )}
-            {jobs.map((job) => (
-              <JobRow key={job.id} {...shared} onChange={onChange} job={job} seen={{ nowMs, revision }}>
-                {job.data !== null && (
-                  <p class="mono cut">
-                    <Text {...job.data} />
-                  </p>
-                )}
-                {job.result !== null && (
-                  <p class="mono cut">
-                    <span class="muted">result </span>
-                    <Text {...job.result} />
-                  </p>
-                )}
-              </JobRow>
-            ))}
-            <Pager
-              first={after === "" ? null : hrefOf("queues", here)}
-              next={next === null ? null : hrefOf("queues", { ...here, after: next })}
-            />
-          </>
-        )}
-      </Await>
-      {asked !== null && (
-        <ChangeAll {...asked} queue={queue} state={state} onClose={() => (ask(null), onChange())} />
+    <Await of={loaded}>
+      {({ jobs, next, nowMs }) => (
+        <>
+          {jobs.length === 0 && next === null && (
+            <Empty>{after === "" ? none : "There are no more jobs."}</Empty>
+          )}
+          {jobs.length > 0 && mayWrite && state !== "active" && actions.length > 0 && (
+            <div class="bar">
+              <span class="grow" />
+              {actions.map((action) => (
+                <button key={action} onClick={() => changeAll(action)}>
+                  {VERBS[action].all}…
+                </button>
+              ))}
+            </div>
+          )}
+          {jobs.map((job) => (
+            <JobRow key={job.id} {...shared} job={job} nowMs={nowMs}>
+              <Excerpt of={job.data} />
+              <Excerpt label="result " of={job.result} />
+            </JobRow>
+          ))}
+          <Pager view="queues" params={{ ...queue, state, after }} by="after" next={next} />
+        </>
       )}
-    </>
+    </Await>
   );
 }
 
 export function OneJob({ id, ...shared }: Shared & { id: string }) {
   const { mayWrite, queue } = shared;
   const loaded = useCall("job", { ...queue, id }, POLLING);
-  const [copied, copy] = useState<Job | null>(null);
-  const onChange = (): void => (loaded.reload(), shared.onChange());
   // Once the job is gone, the data loaded earlier would be mistaken for its present state.
   if (loaded.error?.code === "JOB_NOT_FOUND") return <Empty>{loaded.error.message}</Empty>;
   return (
     <Await of={loaded}>
-      {({ job, ...seen }) => (
+      {({ job, nowMs }) => (
         <>
-          <JobRow {...shared} onChange={onChange} job={job} seen={seen}>
+          <JobRow {...shared} job={job} nowMs={nowMs}>
             {job.stack !== null && (
               <pre tabIndex={0} class="muted">
                 <Escaped text={job.stack} hasLines />
@@ -125,7 +89,7 @@ export function OneJob({ id, ...shared }: Shared & { id: string }) {
           <div class="bar">
             <h3 class="grow">Data</h3>
             {mayWrite && job.data !== null && job.key === undefined && (
-              <button onClick={() => copy(job)}>Edit as a new job…</button>
+              <button onClick={() => ask(<AddJob {...shared} like={job} />)}>Edit as a new job…</button>
             )}
           </div>
           {job.data === null ? <Empty>The data is not stored.</Empty> : <Value bytes={job.data.bytes} />}
@@ -134,14 +98,6 @@ export function OneJob({ id, ...shared }: Shared & { id: string }) {
               <h3 class="bar">Result</h3>
               <Value bytes={job.result.bytes} />
             </>
-          )}
-          {copied !== null && (
-            <AddJob
-              queue={queue}
-              data={toLossyText(copied.data?.bytes ?? "")}
-              priority={copied.priority}
-              onClose={(added) => (copy(null), added !== null && go("queues", { ...queue, job: added }))}
-            />
           )}
         </>
       )}
@@ -152,28 +108,15 @@ export function OneJob({ id, ...shared }: Shared & { id: string }) {
 function JobRow({
   children,
   job,
-  mayWrite,
-  onChange,
-  queue,
-  seen,
-  starting: { isBusy, run },
-}: Shared & { job: Job; seen: Seen; children: ComponentChildren }) {
-  const [removed, setRemoved] = useState<(Seen & { state: State }) | null>(null);
-  const [dropped, drop] = useState<{ job: Job; isSkip: boolean } | null>(null);
+  nowMs,
+  ...shared
+}: Shared & { job: Job; nowMs: number; children: ComponentChildren }) {
+  const { mayWrite, queue, starting } = shared;
   const { id, items, key, priority, state } = job;
   // An unfinished item that was found by its own id is changed in the row of its key.
   const isItem = key !== undefined && items === undefined && state !== "done";
-  const act = (action: Action, shown: Seen & { state: State }) => {
-    const isMade = () =>
-      call("job", { ...queue, id }).then(
-        (now) => action !== "remove" && now.job.state !== shown.state,
-        // A job that could run may be gone because it has run.
-        ({ code }: CallError) =>
-          code === "JOB_NOT_FOUND" && action === "remove" && ["dead", "done"].includes(shown.state),
-      );
-    return change([queue, id, action], () => call("changeJob", { ...queue, ...shown, id, action }), isMade);
-  };
   const start = STARTS[state];
+  const remove = (isSkip: boolean) => ask(<RemoveJob queue={queue} job={job} isSkip={isSkip} />);
   return (
     <div class="job">
       <div class="grow">
@@ -192,7 +135,7 @@ function JobRow({
           )}
         </h3>
         <p class="muted">
-          <Escaped text={storyOf(job, seen.nowMs)} />
+          <Escaped text={storyOf(job, nowMs)} />
         </p>
         <Progress of={job.progress} />
         {job.error !== null && (
@@ -206,58 +149,38 @@ function JobRow({
         <div class="actions">
           {start !== undefined && (
             <button
-              disabled={isBusy}
-              onClick={() => run(() => act(start, { ...seen, state }).finally(onChange))}
+              disabled={starting.isBusy}
+              onClick={() => starting.run(() => changeJob(queue, job, start))}
             >
               {VERBS[start].one}
             </button>
           )}
-          {items !== undefined && state === "dead" && (
-            <button onClick={() => drop({ job, isSkip: true })}>Skip…</button>
-          )}
-          <button
-            onClick={() =>
-              items === undefined ? setRemoved({ ...seen, state }) : drop({ job, isSkip: false })
-            }
-          >
-            Remove…
-          </button>
+          {items !== undefined && state === "dead" && <button onClick={() => remove(true)}>Skip…</button>}
+          <button onClick={() => remove(false)}>Remove…</button>
         </div>
-      )}
-      {dropped !== null && <DropItems {...dropped} queue={queue} onClose={() => (drop(null), onChange())} />}
-      {removed !== null && (
-        <Confirm
-          title={
-            <>
-              Remove the job <Text bytes={id} />?
-            </>
-          }
-          verb="Remove it"
-          isDangerous
-          act={() => act("remove", removed)}
-          onClose={() => (setRemoved(null), onChange())}
-        >
-          {state === "active" && <p>Its handler is told to stop, and its writes are discarded.</p>}
-        </Confirm>
       )}
     </div>
   );
 }
 
-/** A number up to 100 is taken for a percentage. */
-function Progress({ of }: { of: Job["progress"] }) {
+/** Shows the beginning of a job's data, result or progress on one line. */
+function Excerpt({ label, of }: { label?: string; of: Job["data"] }) {
   if (of === null) return null;
-  const percent = Number(of.bytes);
-  if (percent >= 0 && percent <= 100)
-    return (
-      <p>
-        <progress max={100} value={percent} aria-label="Progress" /> {Math.round(percent)} %
-      </p>
-    );
   return (
     <p class="mono cut">
-      <span class="muted">progress </span>
+      <span class="muted">{label}</span>
       <Text {...of} />
+    </p>
+  );
+}
+
+/** A number up to 100 is taken for a percentage. */
+function Progress({ of }: { of: Job["progress"] }) {
+  const percent = Number(of?.bytes);
+  if (!(percent >= 0 && percent <= 100)) return <Excerpt label="progress " of={of} />;
+  return (
+    <p>
+      <progress max={100} value={percent} aria-label="Progress" /> {Math.round(percent)} %
     </p>
   );
 }

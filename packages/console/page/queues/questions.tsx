@@ -1,49 +1,66 @@
-// The dialogs that add a job, that drop the items of a key, and that change all jobs in one state.
-import { useRef, useState } from "preact/hooks";
-import { fromText } from "../parts/bytes.js";
-import { CallError, call } from "../parts/calls.js";
+// The dialogs that add a job, that remove one or the items of a key, and that change all jobs in one state.
+import { useState } from "preact/hooks";
+import { fromText, toLossyText } from "../parts/bytes.js";
+import { CallError, call, randomNumber, steps } from "../parts/calls.js";
 import type { Result } from "../parts/calls.js";
+import { change, lookAtPut } from "../parts/change.js";
+import type { Finding } from "../parts/change.js";
 import { counted, msOf, number } from "../parts/format.js";
 import { Confirm } from "../parts/notices.js";
+import { go } from "../parts/route.js";
 import { Text } from "../parts/text.js";
 import { countOf } from "./states.js";
 import type { QueueAddress, State, Status } from "./states.js";
 
 export const VERBS = {
-  retry: { one: "Retry", all: "Retry all", done: "retried" },
-  promote: { one: "Run now", all: "Run all now", done: "made due" },
-  remove: { one: "Remove", all: "Remove all", done: "removed" },
+  retry: { one: "Retry", all: "Retry all", done: "retried", noun: "retry" },
+  promote: { one: "Run now", all: "Run all now", done: "made due", noun: "start" },
+  remove: { one: "Remove", all: "Remove all", done: "removed", noun: "removal" },
 } as const;
 
 export type Action = keyof typeof VERBS;
+export type Job = Result<"job">["job"];
 
-export function ChangeAll({
-  action,
-  onClose,
-  queue,
-  state,
-  status,
-}: {
-  queue: QueueAddress;
-  state: State;
-  status: Status;
-  action: Action;
-  onClose: () => void;
-}) {
+/** Changes a job, unless it is no longer as the user has `seen` it. Resolves as `change` does. */
+export function changeJob(queue: QueueAddress, seen: Job, action: Action): Promise<boolean> {
+  const { changedAt, id, state } = seen;
+  const send = () => call("changeJob", { ...queue, id, state, revision: changedAt ?? 0, action });
+  return change(`the ${VERBS[action].noun} of the job ${id}`, send, () => lookAtJob(queue, seen, action));
+}
+
+async function lookAtJob(queue: QueueAddress, seen: Job, action: Action): Promise<Finding> {
+  try {
+    const { job: now, nowMs } = await call("job", { ...queue, id: seen.id });
+    const isSame = (["state", "changedAt", "itemId", "items"] as const).every(
+      (name) => now[name] === seen[name],
+    );
+    // A delayed job also starts by itself, once it is due.
+    const isStarted =
+      action !== "remove" && now.state !== seen.state && (action === "retry" || nowMs < (seen.dueAtMs ?? 0));
+    return !isSame && (isStarted || `It is ${now.state} now, and has changed since you saw it.`);
+  } catch (error) {
+    if ((error as CallError).code !== "JOB_NOT_FOUND") throw error;
+    return "It is no longer in the queue: it was removed, or has run.";
+  }
+}
+
+interface ChangeAllProps {
+  readonly queue: QueueAddress;
+  readonly state: State;
+  readonly status: Status;
+  readonly action: Action;
+}
+
+export function ChangeAll({ action, queue, state, status }: ChangeAllProps) {
   const [changed, setChanged] = useState<number | null>(null);
-  const { all, done } = VERBS[action];
+  const { all, done, noun } = VERBS[action];
   const seen = { nowMs: status.nowMs, revision: status.revision };
-  const act = async (): Promise<void> => {
+  const send = async (): Promise<void> => {
     let [count, skipped] = [changed ?? 0, 0];
-    for (let after: string | null = ""; after !== null;) {
-      const page: { changed: number; skipped: number; next: string | null } = await call("changeJobs", {
-        ...queue,
-        ...seen,
-        action,
-        state,
-        after,
-      });
-      [after, count, skipped] = [page.next, count + page.changed, skipped + page.skipped];
+    for await (const step of steps("", (after) =>
+      call("changeJobs", { ...queue, ...seen, action, state, after }),
+    )) {
+      [count, skipped] = [count + step.changed, skipped + step.skipped];
       setChanged(count);
     }
     if (skipped > 0)
@@ -52,13 +69,22 @@ export function ChangeAll({
         `${counted(skipped, "job")} stayed, being damaged or newer than this question.`,
       );
   };
+  const look = async (): Promise<Finding> => {
+    let left = 0;
+    for await (const { jobs } of steps("", (after) => call("jobs", { ...queue, state, after }))) {
+      left += jobs.filter(({ changedAt }) => (changedAt ?? 0) <= seen.revision).length;
+      if (left > status[state]) break;
+    }
+    // An equal count proves nothing if it was cut, or if other jobs may have begun to wait without being written.
+    if (left === status[state] && !status.cut.includes(state) && state !== "waiting") return false;
+    return `${left === 0 ? "None" : `At least ${number(left)}`} of these jobs ${left > 1 ? "are" : "is"} still ${state}.`;
+  };
   return (
     <Confirm
       title={`${all}: ${countOf(status, state)} ${state} ${status[state] === 1 ? "job" : "jobs"}?`}
       verb={all}
       isDangerous={action === "remove"}
-      act={act}
-      onClose={onClose}
+      act={() => change(`the ${noun} of all ${state} jobs of ${queue.name}`, send, look)}
     >
       <p>
         {action === "retry" && "Each job gets all its attempts again. "}
@@ -73,84 +99,66 @@ export function ChangeAll({
   );
 }
 
-/** Skips the dead item of a key in an ordered queue, or removes all its items. `job` is the key as the user saw it. */
-export function DropItems({
-  isSkip,
-  job: { id, itemId, items = 0 },
-  onClose,
-  queue,
-}: {
-  queue: QueueAddress;
-  job: Result<"job">["job"];
-  isSkip: boolean;
-  onClose: () => void;
-}) {
+/** Removes a job. For a key of an ordered queue, it removes all items, or skips the dead one. */
+export function RemoveJob({ isSkip, job, queue }: { queue: QueueAddress; job: Job; isSkip: boolean }) {
+  const { id, itemId, items, state } = job;
   const [removed, setRemoved] = useState(0);
-  const act = async (): Promise<void> => {
+  const send = async (): Promise<void> => {
     const given = { ...queue, id, itemId: isSkip ? fromText(itemId ?? "none") : "" };
-    for (let isLast = false, steps = 0; !isLast; steps += 1) {
-      const step = await call("dropItems", { ...given, steps });
+    for (let isLast = false, taken = 0; !isLast; taken += 1) {
+      const step = await call("dropItems", { ...given, steps: taken });
       setRemoved((before) => before + step.dropped);
       ({ isLast } = step);
     }
   };
-  const [verb, question, effect] = isSkip
-    ? [
-        "Skip it",
-        "Skip the dead item of ",
-        "The item is dropped for good, and the key goes on with the next.",
-      ]
-    : [
-        "Remove them",
-        `Remove all ${counted(items, "item")} of `,
-        "A running handler is told to stop. The items cannot be brought back.",
-      ];
+  const what = `the ${isSkip ? "skip of the dead item" : "removal of all items"} of ${id}`;
+  const drop = () => change(what, send, () => lookAtJob(queue, job, "remove"));
+  const [verb, question] =
+    items === undefined
+      ? ["Remove it", "Remove the job "]
+      : isSkip
+        ? ["Skip it", "Skip the dead item of "]
+        : ["Remove them", `Remove all ${counted(items, "item")} of `];
   return (
     <Confirm
-      title={
-        <>
-          {question}
-          <Text bytes={id} />?
-        </>
-      }
+      title={[question, <Text bytes={id} />, "?"]}
       verb={verb}
       isDangerous
-      act={act}
-      onClose={onClose}
+      act={items === undefined ? () => changeJob(queue, job, "remove") : drop}
     >
-      <p>{effect}</p>
+      {isSkip && <p>The item is dropped for good, and the key goes on with the next.</p>}
+      {!isSkip && items !== undefined && <p>Items that arrive meanwhile go too. None can be brought back.</p>}
+      {state === "active" && <p>Its handler is told to stop, and its writes are discarded.</p>}
       {removed > 0 && <p role="status">{counted(removed, "item")} removed</p>}
     </Confirm>
   );
 }
 
-/** `onClose` gets the id of the new job, or null if none was added. */
-export function AddJob({
-  data,
-  onClose,
-  priority,
-  queue,
-}: {
-  queue: QueueAddress;
-  data: string;
-  priority: string;
-  onClose: (id: string | null) => void;
-}) {
-  const [draft, setDraft] = useState({ data, priority, delay: "0" });
-  const added = useRef<string | null>(null);
+/** With `like`, the form begins as a copy of that job, and leads on to the new one. */
+export function AddJob({ like, queue, status }: { queue: QueueAddress; status: Status; like?: Job }) {
+  const data = toLossyText(like?.data?.bytes ?? "");
+  const [draft, setDraft] = useState({ data, priority: like?.priority ?? "normal", delay: "0" });
+  const [id] = useState(`console-${randomNumber().toString(36)}`);
   const field = (name: keyof typeof draft) => ({
     value: draft[name],
     onInput: ({ currentTarget }: { currentTarget: { value: string } }) =>
       setDraft({ ...draft, [name]: currentTarget.value }),
   });
-  const act = async (): Promise<void> => {
+  const act = async (): Promise<boolean> => {
     const delayMs = msOf(draft.delay);
     if (!(delayMs >= 0)) throw new CallError("INVALID_ARGUMENT", "The delay is a number of seconds.");
-    const job = { data: fromText(draft.data.trim()), priority: draft.priority, delayMs };
-    added.current = (await call("addJob", { ...queue, ...job })).id;
+    const job = { id, data: fromText(draft.data.trim()), priority: draft.priority, delayMs };
+    // Only this job has the key, so any trace of it shows that the job was added, even if it has run since.
+    const look = (since: number) => lookAtPut(fromText(status.places.jobs) + id, since, () => true);
+    return change(`the new job ${id}`, () => call("addJob", { ...queue, ...job }), look);
   };
   return (
-    <Confirm title="Add a job" verb="Add" act={act} onClose={() => onClose(added.current)}>
+    <Confirm
+      title="Add a job"
+      verb="Add"
+      act={act}
+      onDone={() => like && go("queues", { ...queue, job: id })}
+    >
       <label>
         Data, as JSON
         <textarea rows={6} spellcheck={false} {...field("data")} />

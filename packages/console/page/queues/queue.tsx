@@ -3,8 +3,9 @@ import { useState } from "preact/hooks";
 import { fromText } from "../parts/bytes.js";
 import { call, useAction, useCall } from "../parts/calls.js";
 import type { Loaded } from "../parts/calls.js";
+import { change, lookAtDeletion, lookAtPut } from "../parts/change.js";
 import { counted, duration, time } from "../parts/format.js";
-import { Await, Confirm, Facts, Panel, Problem, Table, onSubmit } from "../parts/notices.js";
+import { Await, Confirm, Crumbs, Facts, Panel, Problem, Search, Table, ask } from "../parts/notices.js";
 import { go, hrefOf } from "../parts/route.js";
 import type { Params } from "../parts/route.js";
 import { useSession } from "../parts/session.js";
@@ -28,7 +29,7 @@ export function Queue({ params, queue }: { queue: QueueAddress; params: Params }
   const id = params["job"];
   const searched = data?.ordered ? "A key, or an item's id" : "A job's id";
   const starting = useAction();
-  const shared = { queue, mayWrite, starting, onChange: status.reload };
+  const shared = { queue, mayWrite, starting };
   return (
     <div class="stack">
       <Overview queue={queue} status={status} mayWrite={mayWrite} />
@@ -46,58 +47,53 @@ export function Queue({ params, queue }: { queue: QueueAddress; params: Params }
                 </a>
               ))}
             </nav>
-            <form
-              role="search"
-              onSubmit={onSubmit(({ job = "" }) => go("queues", { ...queue, job: fromText(job.trim()) }))}
-            >
-              <input
-                name="job"
-                type="search"
-                aria-label={searched}
-                placeholder={searched}
-                spellcheck={false}
-              />
-            </form>
+            <Search
+              label={searched}
+              onSearch={(job) => go("queues", { ...queue, job: job.replace(/^[ \t]+|[ \t]+$/g, "") })}
+            />
           </div>
-          <Problem error={starting.error} isChange />
+          <Problem error={starting.error} />
           {id === undefined ? (
             <JobList key={state} {...shared} state={state} status={data} after={params["after"] ?? ""} />
           ) : (
-            <OneJob key={id} {...shared} id={id} />
+            <OneJob key={id} {...shared} id={id} status={data} />
           )}
         </section>
       )}
-      <Schedules queue={queue} mayWrite={mayWrite} />
+      {data !== undefined && <Schedules queue={queue} status={data} mayWrite={mayWrite} />}
     </div>
   );
 }
 
-function Overview({
-  mayWrite,
-  queue,
-  status,
-}: {
-  queue: QueueAddress;
-  status: Loaded<Status>;
-  mayWrite: boolean;
-}) {
+interface PartProps<Of> {
+  readonly queue: QueueAddress;
+  readonly status: Of;
+  readonly mayWrite: boolean;
+}
+
+function Overview({ mayWrite, queue, status }: PartProps<Loaded<Status>>) {
   const { error, isBusy, run } = useAction();
-  const [isAdding, setAdding] = useState(false);
-  const isPaused = status.data?.paused === true;
-  const toggle = (): void =>
-    run(() => call("setPause", { ...queue, isPaused: isPaused ? 0 : 1 }).finally(status.reload));
+  const { data } = status;
+  const isPaused = data?.paused === true;
+  const key = fromText(data?.places.paused ?? "");
+  const toggle = () =>
+    change(
+      `the ${isPaused ? "end of the pause" : "pause"} of ${queue.name}`,
+      () => call("setPause", { ...queue, isPaused: isPaused ? 0 : 1 }),
+      (since) =>
+        isPaused ? lookAtDeletion(key, data?.revision ?? 0) : lookAtPut(key, since, (now) => now !== null),
+    );
   const title = (
-    <span class="path">
-      <a href={hrefOf("queues", {})}>Queues</a>
-      <span class="mono">
-        <QueueName {...queue} />
-      </span>
-    </span>
+    <Crumbs list="Queues">
+      <QueueName {...queue} />
+    </Crumbs>
   );
   const actions = mayWrite && (
     <>
-      {!status.data?.ordered && <button onClick={() => setAdding(true)}>Add a job…</button>}
-      <button class={isPaused ? "primary" : undefined} disabled={isBusy} onClick={toggle}>
+      {data && !data.ordered && (
+        <button onClick={() => ask(<AddJob queue={queue} status={data} />)}>Add a job…</button>
+      )}
+      <button class={isPaused ? "primary" : undefined} disabled={isBusy} onClick={() => run(toggle)}>
         {isPaused ? "Resume" : "Pause"}
       </button>
     </>
@@ -128,17 +124,31 @@ function Overview({
           </>
         )}
       </Await>
-      <Problem error={error} isChange />
-      {isAdding && (
-        <AddJob queue={queue} data="" priority="normal" onClose={() => (setAdding(false), status.reload())} />
-      )}
+      <Problem error={error} />
     </Panel>
   );
 }
 
-function Schedules({ mayWrite, queue }: { queue: QueueAddress; mayWrite: boolean }) {
-  const { data, reload } = useCall("queueSchedules", queue, POLLING);
-  const [ending, setEnding] = useState<string | null>(null);
+function Schedules({ mayWrite, queue, status }: PartProps<Status>) {
+  const { data } = useCall("queueSchedules", queue, POLLING);
+  const end = (name: string): void => {
+    const schedule = fromText(name);
+    const look = () => lookAtDeletion(fromText(status.places.schedules) + schedule, data?.revision ?? 0);
+    const act = () =>
+      change(`the end of the schedule ${schedule}`, () => call("unschedule", { ...queue, schedule }), look);
+    ask(
+      <Confirm
+        title={["End the schedule ", <Escaped text={name} />, "?"]}
+        verb="End it"
+        isDangerous
+        act={act}
+      >
+        <p>
+          The jobs that it has added stay. A program that still declares it brings it back when it starts.
+        </p>
+      </Confirm>,
+    );
+  };
   if (data === undefined || data.schedules.length === 0) return null;
   return (
     <Panel title="Schedules">
@@ -161,7 +171,7 @@ function Schedules({ mayWrite, queue }: { queue: QueueAddress; mayWrite: boolean
             <td class="mono cut wide-only">{given !== null && <Text {...given} />}</td>
             {mayWrite && (
               <td class="number">
-                <button onClick={() => setEnding(name)}>End…</button>
+                <button onClick={() => end(name)}>End…</button>
               </td>
             )}
           </tr>
@@ -169,23 +179,6 @@ function Schedules({ mayWrite, queue }: { queue: QueueAddress; mayWrite: boolean
       </Table>
       {data.more && (
         <p class="padded muted">The command raftkv queue status lists the other schedules too.</p>
-      )}
-      {ending !== null && (
-        <Confirm
-          title={
-            <>
-              End the schedule <Escaped text={ending} />?
-            </>
-          }
-          verb="End it"
-          isDangerous
-          act={() => call("unschedule", { ...queue, schedule: fromText(ending) })}
-          onClose={() => (setEnding(null), reload())}
-        >
-          <p>
-            The jobs that it has added stay. A program that still declares it brings it back when it starts.
-          </p>
-        </Confirm>
       )}
     </Panel>
   );

@@ -1,7 +1,5 @@
-import { fromText, toLossyText } from "../parts/bytes.js";
-import { call, useCall, useLoad } from "../parts/calls.js";
-import type { Result } from "../parts/calls.js";
-import { Await, Command, Empty, Pager, Panel, Table, onSubmit } from "../parts/notices.js";
+import { call, fullPage, useCall, useLoad } from "../parts/calls.js";
+import { Await, Command, Empty, Pager, Panel, Search, Table } from "../parts/notices.js";
 import { go, hrefOf } from "../parts/route.js";
 import type { Params } from "../parts/route.js";
 import { useSession } from "../parts/session.js";
@@ -9,59 +7,33 @@ import { Queue } from "./queue.js";
 import { Count, POLLING, QueueName, STATES, titleOf } from "./states.js";
 import type { QueueAddress, State } from "./states.js";
 
+/**
+ * The list begins at a key of the chosen namespace. The queues of the other namespaces are found by their time streams,
+ * so among those the cursor is this mark and a stream's name.
+ */
+const OTHERS = "\0";
+
 export function Queues({ params }: { params: Params }) {
-  const { after = "", from = "", name, namespace = "" } = params;
+  const { from = "", name, namespace = "" } = params;
   return name === undefined ? (
-    <QueueList namespace={namespace} from={from} after={after} />
+    <QueueList namespace={namespace} from={from} />
   ) : (
     <Queue key={namespace + name} queue={{ namespace, name }} params={params} />
   );
 }
 
-/**
- * Where a page of the list begins: at the key `from` within `namespace`, or, if `after` is set, among the other
- * namespaces' queues. Those are found by their time streams, and `after` is such a stream's name.
- */
-interface Place {
-  readonly namespace: string;
-  readonly from: string;
-  readonly after: string;
-}
-
-interface QueuePage {
-  readonly queues: readonly { readonly namespace: string; readonly name: string }[];
-  readonly next: Params | null;
-}
-
-function QueueList({ after, from, namespace }: Place) {
+function QueueList({ from, namespace }: { namespace: string; from: string }) {
   const { isRoot } = useSession();
-  const loaded = useLoad<QueuePage>(
-    [namespace, from, after],
-    (signal) => queuesAt({ namespace, from, after }, signal),
-    10_000,
-    true,
-  );
+  const load = (signal: AbortSignal) => fullPage(from, (at) => queuesAt(namespace, at, signal));
+  const loaded = useLoad([namespace, from], load, { everyMs: 10_000, isCostly: true });
   const chooser = (
-    <form
-      role="search"
-      onSubmit={onSubmit((fields) => go("queues", { namespace: fromText(fields["namespace"] ?? "") }))}
-    >
-      <input
-        key={namespace}
-        name="namespace"
-        type="search"
-        defaultValue={toLossyText(namespace)}
-        aria-label="Namespace"
-        placeholder="Namespace"
-        spellcheck={false}
-      />
-    </form>
+    <Search label="Namespace" value={namespace} onSearch={(typed) => go("queues", { namespace: typed })} />
   );
   const headings = STATES.map((state) => `${titleOf(state)}|${columnOf(state)}`);
   return (
     <Panel title="Queues" actions={chooser}>
       <Await of={loaded}>
-        {({ next, queues }) => (
+        {({ next, rows: queues }) => (
           <>
             {queues.length === 0 ? (
               <Empty>
@@ -75,10 +47,7 @@ function QueueList({ after, from, namespace }: Place) {
                 ))}
               </Table>
             )}
-            <Pager
-              first={from + after === "" ? null : hrefOf("queues", { namespace })}
-              next={next === null ? null : hrefOf("queues", next)}
-            />
+            <Pager view="queues" params={{ namespace, from }} by="from" next={next} />
           </>
         )}
       </Await>
@@ -87,22 +56,16 @@ function QueueList({ after, from, namespace }: Place) {
 }
 
 /** If no namespace is chosen, this lists the queues without a namespace first, and then those of all namespaces. */
-async function queuesAt({ after, from, namespace }: Place, signal: AbortSignal): Promise<QueuePage> {
-  const own = after === "" ? await queuesFrom(namespace, from, signal) : { names: [], next: null };
-  const queues = own.names.map((name) => ({ namespace, name }));
-  if (own.next !== null) return { queues, next: { namespace, from: own.next } };
-  if (namespace !== "") return { queues, next: null };
-  const others = await call("namespacedQueues", { after }, signal);
+async function queuesAt(namespace: string, from: string, signal: AbortSignal) {
+  if (namespace === "" && from.startsWith(OTHERS)) {
+    const { next, queues } = await call("namespacedQueues", { after: from.slice(1) }, signal);
+    return { rows: queues, next: next && OTHERS + next };
+  }
+  const { next, rows } = await call("queues", { namespace, from }, signal);
   return {
-    queues: [...queues, ...others.queues],
-    next: others.next === null ? null : { after: others.next },
+    rows: rows.map((name) => ({ namespace, name })),
+    next: next ?? (namespace === "" ? OTHERS : null),
   };
-}
-
-/** A call may run out of time among deleted keys before it has filled a page. */
-async function queuesFrom(namespace: string, from: string, signal: AbortSignal): Promise<Result<"queues">> {
-  const page = await call("queues", { namespace, from }, signal);
-  return page.names.length > 0 || page.next === null ? page : queuesFrom(namespace, page.next, signal);
 }
 
 function columnOf(state: State): string {

@@ -1,7 +1,6 @@
 import { useState } from "preact/hooks";
 import { fromText } from "../parts/bytes.js";
-import { call, isOutage, useCall, useLoad } from "../parts/calls.js";
-import type { Result } from "../parts/calls.js";
+import { call, isOutage, renew, steps, useCall, useLoad } from "../parts/calls.js";
 import { counted, duration, number } from "../parts/format.js";
 import { Empty, Panel, Problem, Table, onSubmit } from "../parts/notices.js";
 import { hrefOf } from "../parts/route.js";
@@ -13,39 +12,36 @@ const NOTHING = { keys: [] as string[], searched: 0, isComplete: undefined as bo
 const POLL_MS = 3_000;
 const SEARCH_EVERY_MS = 10_000;
 
+type Found = typeof NOTHING;
+
 export function Consumers({ name }: { name: string }) {
   const [prefix, setPrefix] = useState<string | null>(null);
-  const [progress, setProgress] = useState(NOTHING);
-  const find = async (signal: AbortSignal): Promise<typeof NOTHING> => {
-    let found = NOTHING;
-    let bytes = 0;
-    for (let from: string | null = ""; from !== null;) {
-      if (
-        found.keys.length >= LIMIT.consumers ||
-        (prefix === null && (found.searched >= LIMIT.searchedUnasked || bytes >= LIMIT.bytesUnasked))
-      )
-        return { ...found, isComplete: false };
-      const step: Result<"findConsumers"> = await call(
-        "findConsumers",
-        { name, prefix: prefix ?? "", from },
-        signal,
-      );
+  const find = async (signal: AbortSignal, previous: Found | undefined, show: (part: Found) => void) => {
+    let [found, bytes] = [NOTHING, 0];
+    for await (const step of steps("", (from) =>
+      call("findConsumers", { name, prefix: prefix ?? "", from }, signal),
+    )) {
       found = { ...found, keys: [...found.keys, ...step.keys], searched: found.searched + step.searched };
-      setProgress(found);
-      [from, bytes] = [step.next, bytes + step.bytes];
+      bytes += step.bytes;
+      if (previous?.isComplete === undefined) show(found);
+      const isFar =
+        prefix === null && (found.searched >= LIMIT.searchedUnasked || bytes >= LIMIT.bytesUnasked);
+      if (step.next !== null && (isFar || found.keys.length >= LIMIT.consumers))
+        return { ...found, isComplete: false };
     }
     return { ...found, isComplete: true };
   };
   // The search is repeated to find consumers that start later, unless a prefix has lifted its limits.
-  const { data, error, reload } = useLoad([name, prefix], find, prefix === null ? SEARCH_EVERY_MS : 0, true);
-  const { isComplete, keys, searched } = data ?? progress;
+  const polling = { everyMs: prefix === null ? SEARCH_EVERY_MS : 0, isCostly: true };
+  const { data, error } = useLoad<Found>([name, prefix], find, polling);
+  const { isComplete, keys, searched } = data ?? NOTHING;
   const search = onSubmit((fields) => {
     setPrefix(fromText(fields["prefix"] ?? ""));
-    reload();
+    renew();
   });
   return (
     <Panel title="Consumers">
-      <Problem error={isOutage(error) ? null : error} />
+      <Problem error={isOutage(error?.code) ? null : error} />
       {keys.length > 0 ? (
         <Table
           headings={[

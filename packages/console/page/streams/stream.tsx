@@ -1,7 +1,7 @@
 import { call, useCall, useLoad } from "../parts/calls.js";
 import type { Result } from "../parts/calls.js";
 import { counted, duration, number, size, time } from "../parts/format.js";
-import { Await, Empty, Facts, Pager, Panel, Table } from "../parts/notices.js";
+import { Await, Crumbs, Empty, Facts, Pager, Panel, Table } from "../parts/notices.js";
 import { countIn, hrefOf } from "../parts/route.js";
 import type { Params } from "../parts/route.js";
 import { Text, Value } from "../parts/text.js";
@@ -17,17 +17,14 @@ export function Stream({ name, params }: { name: string; params: Params }) {
       const page = await call("records", { name, before, known: previous?.state ?? "" }, signal);
       return { ...page, records: page.records ?? previous?.records ?? [] };
     },
-    before === 0 ? 1_000 : 5_000,
+    { everyMs: before === 0 ? 1_000 : 5_000 },
   );
   const stream = loaded.data?.stream ?? null;
   const here = { name, before: String(before === 0 ? (stream?.next ?? 0) : before) };
   const title = (
-    <span class="path">
-      <a href={hrefOf("streams")}>Streams</a>
-      <span class="mono">
-        <Text bytes={name} />
-      </span>
-    </span>
+    <Crumbs list="Streams">
+      <Text bytes={name} />
+    </Crumbs>
   );
   const toggle = stream !== null && stream.next > 0 && (
     <>
@@ -45,6 +42,7 @@ export function Stream({ name, params }: { name: string; params: Params }) {
             const records = page.records ?? [];
             if (stream === null) return <Empty>This stream does not exist.</Empty>;
             const oldest = records.at(-1)?.seq ?? stream.first;
+            const older = oldest > stream.first ? oldest : null;
             return (
               <>
                 <Facts of={factsOf(stream)} />
@@ -66,11 +64,7 @@ export function Stream({ name, params }: { name: string; params: Params }) {
                     ))}
                   </Table>
                 )}
-                <Pager
-                  first={null}
-                  next={oldest > stream.first ? hrefOf("streams", { name, before: String(oldest) }) : null}
-                  labels={["", "Older"]}
-                />
+                <Pager view="streams" params={{ name }} by="before" next={older} labels={["", "Older"]} />
               </>
             );
           }}
@@ -103,14 +97,7 @@ function factsOf(stream: NonNullable<Result<"records">["stream"]>) {
 function StreamRecord({ closed, name, seq }: { name: string; seq: number; closed: string }) {
   const loaded = useCall("record", { name, seq });
   return (
-    <Panel
-      title={`Record ${seq}`}
-      actions={
-        <a class="button" href={closed}>
-          Close
-        </a>
-      }
-    >
+    <Panel title={`Record ${seq}`} closed={closed} asked={String(seq)}>
       <Await of={loaded}>
         {({ body, headers, timestampMs }) => (
           <>

@@ -1,7 +1,6 @@
-import { fromText, toLossyText } from "../parts/bytes.js";
 import { useCall } from "../parts/calls.js";
 import { number, size, time } from "../parts/format.js";
-import { Await, Command, Empty, Pager, Panel, Table, onSubmit } from "../parts/notices.js";
+import { Await, Command, Empty, Pager, Panel, Search, Table } from "../parts/notices.js";
 import { go, hrefOf } from "../parts/route.js";
 import type { Params } from "../parts/route.js";
 import { useSession } from "../parts/session.js";
@@ -21,20 +20,11 @@ function StreamList({ params: { after = "", prefix = "" } }: { params: Params })
   const { isRoot } = useSession();
   const loaded = useCall("streams", { prefix, after }, { everyMs: 2_000 });
   const filter = (
-    <form
-      role="search"
-      onSubmit={onSubmit((fields) => go("streams", { prefix: fromText(fields["prefix"] ?? "") }))}
-    >
-      <input
-        key={prefix}
-        name="prefix"
-        type="search"
-        defaultValue={toLossyText(prefix)}
-        aria-label="Beginning of a name"
-        placeholder="Beginning of a name"
-        spellcheck={false}
-      />
-    </form>
+    <Search
+      label="Beginning of a name"
+      value={prefix}
+      onSearch={(typed) => go("streams", { prefix: typed })}
+    />
   );
   return (
     <Panel title="Streams" actions={filter}>
@@ -71,8 +61,10 @@ function StreamList({ params: { after = "", prefix = "" } }: { params: Params })
                 ))}
               </Table>
               <Pager
-                first={after === "" ? null : hrefOf("streams", { prefix })}
-                next={more ? hrefOf("streams", { prefix, after: streams.at(-1)?.name }) : null}
+                view="streams"
+                params={{ prefix, after }}
+                by="after"
+                next={more ? (streams.at(-1)?.name ?? null) : null}
               />
             </>
           )

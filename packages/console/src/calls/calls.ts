@@ -1,3 +1,4 @@
+import { ATTEMPT_CALLS } from "./attempts.js";
 import { CLUSTER_CALLS } from "./cluster.js";
 import { KEY_CALLS } from "./key.js";
 import { KEY_LIST_CALLS } from "./key-lists.js";
@@ -14,6 +15,7 @@ import { USAGE_CALLS } from "./usage.js";
 /** Every call of the page, by the name in its path. The calls are private to the page, and may change with it. */
 export const CALLS = {
   ...SESSION_CALLS,
+  ...ATTEMPT_CALLS,
   ...CLUSTER_CALLS,
   ...KEY_LIST_CALLS,
   ...KEY_CALLS,

@@ -1,9 +1,9 @@
 // Each of these calls takes one bounded step through the keys under a prefix, and returns where to continue.
-// A "place" argument is a prefix or a cursor. The calls need only a "login", since `Scan` skips unreadable keys.
+// A "place" argument is a prefix or a cursor. The calls need only a login, since `Scan` skips unreadable keys.
 import { dueTimeOf } from "@raftkv/fsm";
 import { shownLease } from "@raftkv/protocol";
 import { prefixRange } from "@raftkv/base";
-import { byteString, defineCall } from "../call.js";
+import { byteString, defineRead } from "../call.js";
 import { Scan } from "../scan.js";
 import type { View } from "../console-user.js";
 
@@ -12,6 +12,7 @@ const ROWS_MAX = 200;
 const PREVIEW_BYTES = 120;
 /** Browsing skips the rest of a folder after one batch, so the batch is small. */
 const BATCH = { browsing: 32, scanning: 2_048 };
+const SPAN = { prefix: "place", from: "place" } as const;
 
 export type Row =
   | { readonly kind: "key"; readonly key: string; readonly preview: string; readonly bytes: number }
@@ -19,31 +20,26 @@ export type Row =
   | { readonly kind: "folder"; readonly key: string; count: number; next: string | null };
 
 /** Lists the keys and folders directly under a prefix. A folder is a longer prefix that ends at the next slash. */
-const browse = defineCall({
-  kind: "read",
-  takes: { prefix: "place", from: "place", limit: "count" },
-  run: (user, { from, limit, prefix }) =>
-    user.read("login", async (view) => {
-      const scan = new Scan(view, { prefix, from, batch: BATCH.browsing });
-      const may = rightsUnder(view, prefix);
-      const rows: Row[] = [];
-      for await (const entries of scan.batches()) {
-        for (const { key } of entries) {
-          const slash = key.indexOf(SLASH, prefix.length);
-          const isInFolder = slash !== -1;
-          const name = byteString(isInFolder ? key.subarray(0, slash + 1) : key);
-          const lastRow = rows.at(-1);
-          if (lastRow?.kind === "folder" && lastRow.key === name) {
-            lastRow.count += 1;
-            continue;
-          }
-          if (isFull(rows, limit, scan)) return { may, rows, next: name };
-          rows.push(isInFolder ? { kind: "folder", key: name, count: 1, next: null } : keyRow(view, key));
-        }
-        skipRestOfFolder(scan, rows.at(-1));
+const browse = defineRead({ ...SPAN, limit: "count" }, async (view, { from, limit, prefix }) => {
+  const scan = new Scan(view, { prefix, from, batch: BATCH.browsing });
+  const may = rightsUnder(view, prefix);
+  const rows: Row[] = [];
+  for await (const entries of scan.batches()) {
+    for (const { key } of entries) {
+      const slash = key.indexOf(SLASH, prefix.length);
+      const isInFolder = slash !== -1;
+      const name = byteString(isInFolder ? key.subarray(0, slash + 1) : key);
+      const lastRow = rows.at(-1);
+      if (lastRow?.kind === "folder" && lastRow.key === name) {
+        lastRow.count += 1;
+        continue;
       }
-      return { may, rows, next: scan.cursor };
-    }),
+      if (isFull(rows, limit, scan)) return { may, rows, searched: 0, next: name };
+      rows.push(isInFolder ? { kind: "folder", key: name, count: 1, next: null } : keyRow(view, key));
+    }
+    skipRestOfFolder(scan, rows.at(-1));
+  }
+  return { may, rows, searched: 0, next: scan.cursor };
 });
 
 /** If a batch has ended inside a folder, the scan skips the rest of it, which the page counts with later calls. */
@@ -55,64 +51,54 @@ function skipRestOfFolder(scan: Scan, lastRow: Row | undefined): void {
 }
 
 /** Lists the keys under a prefix that contain a text, in upper or lower case. */
-const search = defineCall({
-  kind: "read",
-  takes: { prefix: "place", from: "place", limit: "count", text: "text" },
-  run: (user, { from, limit, prefix, text }) =>
-    user.read("login", async (view) => {
-      const scan = new Scan(view, { prefix, from, batch: BATCH.scanning });
-      const searchText = text.normalize().toLowerCase();
-      const decoder = new TextDecoder();
-      const may = rightsUnder(view, prefix);
-      const rows: Row[] = [];
-      let searched = 0;
-      for await (const entries of scan.batches()) {
-        for (const { key } of entries) {
-          if (decoder.decode(key).normalize().toLowerCase().includes(searchText)) {
-            if (isFull(rows, limit, scan)) return { may, rows, searched, next: byteString(key) };
-            rows.push(keyRow(view, key));
-          }
-          searched += 1;
-        }
+const search = defineRead({ ...SPAN, limit: "count", text: "text" }, async (view, given) => {
+  const { from, limit, prefix, text } = given;
+  const scan = new Scan(view, { prefix, from, batch: BATCH.scanning });
+  const searchText = text.normalize().toLowerCase();
+  const decoder = new TextDecoder();
+  const may = rightsUnder(view, prefix);
+  const rows: Row[] = [];
+  let searched = 0;
+  for await (const entries of scan.batches()) {
+    for (const { key } of entries) {
+      if (decoder.decode(key).normalize().toLowerCase().includes(searchText)) {
+        if (isFull(rows, limit, scan)) return { may, rows, searched, next: byteString(key) };
+        rows.push(keyRow(view, key));
       }
-      return { may, rows, searched, next: scan.cursor };
-    }),
+      searched += 1;
+    }
+  }
+  return { may, rows, searched, next: scan.cursor };
 });
 
-const count = defineCall({
-  kind: "read",
-  takes: { prefix: "place", from: "place", revision: "count" },
-  run: (user, given) =>
-    user.read("login", async (view) => {
-      const scan = new Scan(view, { ...given, batch: BATCH.scanning });
-      let keys = 0;
-      for await (const entries of scan.batches()) keys += entries.length;
-      return { count: keys, revision: scan.revision, next: scan.cursor };
-    }),
+/** `oldest` is the revision at which the oldest of the counted keys was created. */
+const count = defineRead({ ...SPAN, revision: "count" }, async (view, given) => {
+  const scan = new Scan(view, { ...given, batch: BATCH.scanning });
+  let [keys, oldest] = [0, Number.MAX_SAFE_INTEGER];
+  for await (const entries of scan.batches()) {
+    keys += entries.length;
+    oldest = Math.min(oldest, ...entries.map(({ createRevision }) => createRevision));
+  }
+  return { count: keys, oldest, revision: scan.revision, next: scan.cursor };
 });
 
 /**
  * Returns keys with their values. A key with a TTL has its expiry time in its `lease` field. That time is measured in
  * log time plus `skippedMs`, the periods in which log time stood still for lack of a leader.
  */
-const exportPage = defineCall({
-  kind: "read",
-  takes: { prefix: "place", from: "place", revision: "count" },
-  run: (user, given) =>
-    user.read("login", async (view) => {
-      const scan = new Scan(view, { ...given, batch: BATCH.scanning, withValues: true });
-      // The applied log time is a little behind the leader's, so an imported key lives a little longer, never shorter.
-      const elapsedMs = view.machine.logTimeMs + view.machine.calendar.skippedMs;
-      const entries = [];
-      for await (const batch of scan.batches()) {
-        for (const { key, lease, value } of batch) {
-          const dueMs = dueTimeOf(lease);
-          const ttlMs = dueMs === null ? 0 : Math.max(1, dueMs - elapsedMs);
-          entries.push({ key: byteString(key), value: byteString(value), lease: shownLease(lease), ttlMs });
-        }
-      }
-      return { entries, revision: scan.revision, next: scan.cursor };
-    }),
+const exportPage = defineRead({ ...SPAN, revision: "count" }, async (view, given) => {
+  const scan = new Scan(view, { ...given, batch: BATCH.scanning, withValues: true });
+  // The applied log time is a little behind the leader's, so an imported key lives a little longer, never shorter.
+  const elapsedMs = view.machine.logTimeMs + view.machine.calendar.skippedMs;
+  const entries = [];
+  for await (const batch of scan.batches()) {
+    for (const { key, lease, value } of batch) {
+      const dueMs = dueTimeOf(lease);
+      const ttlMs = dueMs === null ? 0 : Math.max(1, dueMs - elapsedMs);
+      entries.push({ key: byteString(key), value: byteString(value), lease: shownLease(lease), ttlMs });
+    }
+  }
+  return { entries, revision: scan.revision, next: scan.cursor };
 });
 
 /**

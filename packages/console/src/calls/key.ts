@@ -1,6 +1,6 @@
-import { TTL_MS_MAX, keyTimeToLiveRequest, shownLease } from "@raftkv/protocol";
+import { TTL_MS_MAX, chunkRange, keyTimeToLiveRequest, shownLease } from "@raftkv/protocol";
 import { prefixRange, singleKey } from "@raftkv/base";
-import type { Compare, KeyTimeToLiveReply, TxnOp } from "@raftkv/protocol";
+import type { Compare, KeyRange, KeyTimeToLiveReply, TxnOp } from "@raftkv/protocol";
 import { byteString, defineCall } from "../call.js";
 import { Refusal } from "../replies.js";
 import type { ConsoleUser } from "../console-user.js";
@@ -77,11 +77,8 @@ const put = defineCall({
     const keepLease = current !== null && current.lease !== 0;
     const extra = { ttlMs: keepLease ? 0 : ttlMs, keepValue: false, keepLease, anyKey: false };
     const plainPut = { kind: "put", key, value, lease: 0, wantPrevious: false } as const;
-    return commit(
-      user,
-      hasModRevision(key, modRevision),
-      keepLease || ttlMs > 0 ? { ...plainPut, extra } : plainPut,
-    );
+    const op = keepLease || ttlMs > 0 ? { ...plainPut, extra } : plainPut;
+    return commit(user, [hasModRevision(key, modRevision)], [op]);
   },
 });
 
@@ -89,11 +86,7 @@ const remove = defineCall({
   kind: "write",
   takes: { key: "key", modRevision: "count" },
   run: (user, { key, modRevision }) =>
-    commit(user, hasModRevision(key, modRevision), {
-      kind: "delete",
-      range: singleKey(key),
-      wantPrevious: false,
-    }),
+    commit(user, [hasModRevision(key, modRevision)], [deletionOf(singleKey(key))]),
 });
 
 /** Deletes the keys under a prefix, unless one has been written after `revision`, at which the page counted them. */
@@ -101,18 +94,37 @@ const removePrefix = defineCall({
   kind: "write",
   takes: { prefix: "key", revision: "count" },
   async run(user, { prefix, revision }) {
-    const range = prefixRange(prefix);
-    const isUnchanged: Compare = { range, target: "mod", relation: "<", operand: revision + 1 };
-    return commit(user, isUnchanged, { kind: "delete", range, wantPrevious: false });
+    const whole = prefixRange(prefix);
+    const { streams } = await user.read(whole, ({ machine }) =>
+      machine.streams.list({ prefix, after: null, limit: Infinity }),
+    );
+    // The page neither lists nor counts the records of streams, so only the stretches between them are deleted.
+    const records = streams.map(({ name }) => chunkRange(name));
+    const stretches = [whole.start, ...records.map(({ end }) => end as Uint8Array)].map((start, at) => ({
+      start,
+      end: records[at]?.start ?? whole.end,
+    }));
+    const isUnchanged = (range: KeyRange): Compare => ({
+      range,
+      target: "mod",
+      relation: "<",
+      operand: revision + 1,
+    });
+    return commit(user, stretches.map(isUnchanged), stretches.map(deletionOf));
   },
 });
+
+function deletionOf(range: KeyRange): TxnOp {
+  return { kind: "delete", range, wantPrevious: false };
+}
 
 function hasModRevision(key: Uint8Array, modRevision: number): Compare {
   return { range: singleKey(key), target: "mod", relation: "=", operand: modRevision };
 }
 
-async function commit(user: ConsoleUser, compare: Compare, op: TxnOp): Promise<{ isDone: boolean }> {
-  return { isDone: await user.commit(compare, [op]) };
+/** Every change of keys depends on what its user has seen, and is not done if a compare fails. */
+async function commit(user: ConsoleUser, compares: Compare[], then: TxnOp[]): Promise<{ isDone: boolean }> {
+  return { isDone: (await user.write({ kind: "txn", compares, then, else: [] }, "txn")).succeeded };
 }
 
 /** Only the leader knows the time that is left (F5). */

@@ -5,7 +5,7 @@ import { leaseTimeToLiveRequest } from "@raftkv/protocol";
 import { prefixRange, singleKey } from "@raftkv/base";
 import type { LeaseTimeToLiveReply } from "@raftkv/protocol";
 import type { KeyValue } from "@raftkv/store";
-import { byteString, defineCall } from "../call.js";
+import { byteString, defineCall, defineRead } from "../call.js";
 import type { View } from "../console-user.js";
 import { stampOf } from "./past.js";
 
@@ -59,21 +59,16 @@ const leases = defineCall({
 });
 
 /** Lists the locks and elections whose oldest lease has the number `from` or a later one, so each is on one page. */
-const locks = defineCall({
-  kind: "read",
-  takes: { from: "count" },
-  run: (user, { from }) =>
-    user.read("login", async (view) => {
-      const { names, next } = await lockNames(view, from);
-      const lines = [];
-      for (const name of [...names].sort()) {
-        const { contenders, isComplete } = await contendersOf(view, name);
-        const oldest = Math.min(...contenders.map(({ lease }) => lease));
-        if (oldest >= from && oldest < (next ?? Infinity))
-          lines.push({ name, isComplete, ...(await lineOf(view, contenders)) });
-      }
-      return { locks: lines, next };
-    }),
+const locks = defineRead({ from: "count" }, async (view, { from }) => {
+  const { names, next } = await lockNames(view, from);
+  const lines = [];
+  for (const name of [...names].sort()) {
+    const { contenders, isComplete } = await contendersOf(view, name);
+    const oldest = Math.min(...contenders.map(({ lease }) => lease));
+    if (oldest >= from && oldest < (next ?? Infinity))
+      lines.push({ name, isComplete, ...(await lineOf(view, contenders)) });
+  }
+  return { rows: lines, next };
 });
 
 /** Finds the names of locks in the store's index of keys by lease, whose entries are called marks. */

@@ -1,5 +1,5 @@
-// The calls that list deletions, and take changes back. An "undo" takes back one revision, and a "revert" all changes
-// of a period, which `period` first turns into a span of revisions.
+// The calls that list deletions, and take changes back. An "undo" takes back one revision, an "undelete" only its
+// deletions, and a "revert" all changes of a period, which `period` first turns into a span of revisions.
 //
 // `from` is a cursor. Flags travel as counts: `writes` is 0 for a dry run, and `keepsUndos` is 1 if a revert should
 // leave the writes of earlier undos alone.
@@ -14,7 +14,7 @@ import {
   timestampOf,
 } from "@raftkv/node/internal/timestamp";
 import { prefixRange, singleKey } from "@raftkv/base";
-import type { HistoryPage, HistoryQuery, RevisionSummary, UndoQuery } from "@raftkv/protocol";
+import type { HistoryPage, HistoryQuery, KeyRange, RevisionSummary, UndoQuery } from "@raftkv/protocol";
 import { byteString, defineCall } from "../call.js";
 import { Refusal } from "../replies.js";
 import type { ConsoleUser, View } from "../console-user.js";
@@ -69,8 +69,7 @@ const deletions = defineCall({
  * because the user has already seen them in the dry run.
  */
 async function takeBack(user: ConsoleUser, query: UndoQuery, writes: number) {
-  // An undo names its revision, whereas a revert has 0 there and names a span.
-  const isRevert = query.revision === 0;
+  const isRevert = query.revision === 0 && query.runs !== undefined;
   const needs = isRevert ? query.range : "login";
   // `checkUndo` gives a verdict for each key of one page, and the client's own `runUndo` then writes what it allows.
   const page = await user.read(needs, ({ isWanted, machine, viewer }) =>
@@ -101,7 +100,6 @@ async function takeBack(user: ConsoleUser, query: UndoQuery, writes: number) {
   return {
     restored: run.restored,
     unchanged: run.unchanged,
-    keys: run.keys.map(byteString),
     preview,
     skippedCount: skipped.length,
     skipped: skipped
@@ -116,29 +114,29 @@ async function previewAt(user: ConsoleUser, key: Uint8Array, revision: number) {
   return kv && { start: byteString(kv.value.subarray(0, PREVIEW_BYTES)), bytes: kv.value.length };
 }
 
-/** Selects the changes of one revision. It never passes on 0, which would select every change in the history. */
-function ofRevision(revision: number): Omit<UndoQuery, "range"> {
-  return {
-    revision: Math.max(1, revision),
-    fromRevision: 0,
-    toRevision: 0,
-    by: null,
-    runs: { keepsUndos: false },
-  };
+/** Returns the keys under a prefix that a cursor has not passed. */
+function restOf(prefix: Buffer, from: Buffer): KeyRange {
+  return { start: from.compare(prefix) > 0 ? from : prefix, end: prefixRange(prefix).end };
 }
 
-const undo = defineCall({
+/** Brings back the keys under a prefix that one revision has deleted. The revision's other changes stay. */
+const undelete = defineCall({
   kind: "write",
-  takes: { revision: "count", from: "place", writes: "count" },
-  run: (user, { from, revision, writes }) =>
-    takeBack(user, { range: { start: from, end: null }, ...ofRevision(revision) }, writes),
+  takes: { prefix: "place", revision: "count", from: "place", writes: "count" },
+  run(user, { from, prefix, revision, writes }) {
+    // A revision of 0 would select every deletion in the history.
+    const span = { revision: 0, fromRevision: Math.max(1, revision), toRevision: Math.max(1, revision) };
+    return takeBack(user, { range: restOf(prefix, from), ...span, by: null }, writes);
+  },
 });
 
 const undoKey = defineCall({
   kind: "write",
   takes: { revision: "count", key: "key", writes: "count" },
-  run: (user, { key, revision, writes }) =>
-    takeBack(user, { range: singleKey(key), ...ofRevision(revision) }, writes),
+  run(user, { key, revision, writes }) {
+    const one = { revision: Math.max(1, revision), fromRevision: 0, toRevision: 0 };
+    return takeBack(user, { range: singleKey(key), ...one, by: null, runs: { keepsUndos: false } }, writes);
+  },
 });
 
 /** Turns two typed times into revisions, so that a revert writes what its check has shown. The zones are the browser's. */
@@ -189,10 +187,10 @@ const revert = defineCall({
     writes: "count",
   },
   run(user, { by, from, fromRevision, keepsUndos, prefix, toRevision, writes }) {
-    const range = { start: from.compare(prefix) > 0 ? from : prefix, end: prefixRange(prefix).end };
+    const range = restOf(prefix, from);
     const span = { revision: 0, fromRevision: Math.max(1, fromRevision), toRevision };
     return takeBack(user, { range, ...span, by: by || null, runs: { keepsUndos: keepsUndos > 0 } }, writes);
   },
 });
 
-export const PAST_CALLS = { deletions, period, revert, undo, undoKey };
+export const PAST_CALLS = { deletions, period, revert, undelete, undoKey };

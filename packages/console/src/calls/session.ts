@@ -25,6 +25,7 @@ const session = defineCall({
     return {
       state: "admitted" as const,
       node: name,
+      revision: service.data()?.store.revision ?? 0,
       hasLeader: service.leader !== null,
       others: await othersOf(service),
       /** The name is a byte string, or null while users are off. */

@@ -6,7 +6,7 @@ import { chunkKey, chunkRange, decodeChunk, parseChunkKey } from "@raftkv/protoc
 import { singleKey } from "@raftkv/base";
 import type { StreamInfo, StreamRecordBytes } from "@raftkv/protocol";
 import type { KeyValue } from "@raftkv/store";
-import { byteString, defineCall } from "../call.js";
+import { byteString, defineCall, defineRead } from "../call.js";
 import { Refusal } from "../replies.js";
 import { Scan } from "../scan.js";
 import type { View } from "../console-user.js";
@@ -32,23 +32,18 @@ export interface RecordsPage {
   readonly records: { seq: number; timestampMs: number; bytes: number; preview: string }[] | null;
 }
 
-const streams = defineCall({
-  kind: "read",
-  takes: { prefix: "place", after: "place" },
-  run: (user, { after, prefix }) =>
-    user.read("login", ({ machine, rights }) => {
-      // `toReadStream` returns a denial, or null if the user may read the stream. A work queue's time stream is hidden,
-      // because its empty records only tell the queue's clients the time.
-      const isShown = (name: Uint8Array): boolean =>
-        rights.toReadStream(name) === null && queueOfTimeStream(byteString(name)) === null;
-      const page = machine.streams.list({
-        prefix,
-        after: after.length === 0 ? null : after,
-        limit: PAGE,
-        isShown,
-      });
-      return { streams: page.streams.map(shownStream), more: page.more };
-    }),
+const streams = defineRead({ prefix: "place", after: "place" }, ({ machine, rights }, { after, prefix }) => {
+  // `toReadStream` returns a denial, or null if the user may read the stream. A work queue's time stream is hidden,
+  // because its empty records only tell the queue's clients the time.
+  const isShown = (name: Uint8Array): boolean =>
+    rights.toReadStream(name) === null && queueOfTimeStream(byteString(name)) === null;
+  const page = machine.streams.list({
+    prefix,
+    after: after.length === 0 ? null : after,
+    limit: PAGE,
+    isShown,
+  });
+  return { streams: page.streams.map(shownStream), more: page.more };
 });
 
 /**

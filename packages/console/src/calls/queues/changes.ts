@@ -26,11 +26,11 @@ import type { JobInfo, Operation } from "@raftkv/client/internal";
 import { Layout, decodeJob, entryName } from "@raftkv/client/queue-layout";
 import { TTL_MS_MAX } from "@raftkv/protocol";
 import { setImmediate } from "@raftkv/base/timers";
-import { byteString, defineCall } from "../../call.js";
+import { defineCall } from "../../call.js";
 import { Refusal } from "../../replies.js";
 import type { ConsoleUser } from "../../console-user.js";
 import { someJobs } from "./looks.js";
-import { QUEUE_NAME, readQueue, stateOf } from "./reader.js";
+import { QUEUE_NAME, entryOf, readQueue, stateOf } from "./reader.js";
 import type { StoredQueue } from "./reader.js";
 
 /**
@@ -113,9 +113,10 @@ const dropItems = defineCall({
   },
 });
 
+/** The page draws a random `id`, so that it can look for the job if the reply is lost. */
 const addJob = defineCall({
   kind: "write",
-  takes: { ...QUEUE_NAME, data: "value", priority: "text", delayMs: "count" },
+  takes: { ...QUEUE_NAME, id: "key", data: "value", priority: "text", delayMs: "count" },
   async run(user, given) {
     const { data, delayMs } = given;
     const priority = PRIORITIES.find((one) => one === given.priority);
@@ -130,20 +131,20 @@ const addJob = defineCall({
       );
     // This write changes nothing, but brings the time of an idle cluster's last entry up to date.
     await commitEach(user, [del(new Layout(given.name.toString(), given.namespace.toString()).job)]);
-    const { id, writes } = await readQueue(user, given, async (queue) => {
+    const { writes } = await readQueue(user, given, async (queue) => {
       const { layout, limits, loggedMs } = queue;
       if ((await readStatus(queue, queue.nowMs, {})).ordered)
         throw new Refusal("INVALID_ARGUMENT", "this queue is ordered, so its items are added by a program");
+      if (queue.get(layout.job + given.id.toString()) !== null)
+        throw new Refusal("CONFLICT", "the job was added already");
       // This node's clock may be wrong, and the time of the last entry is too early, so it counts as a stale reading (C15).
       const clock = { isFresh: false, nameAt, nameAfter: (ms: number) => nameAt(loggedMs + ms) };
       const extras = priority === "normal" ? undefined : { priority };
-      return jobWrites(
-        { clock, layout, limits },
-        { ...JOB_DEFAULTS, ...NOT_ATTEMPTED, id: null, data, delayMs, extras },
-      );
+      const job = { ...JOB_DEFAULTS, ...NOT_ATTEMPTED, id: given.id.toString(), data, delayMs, extras };
+      return jobWrites({ clock, layout, limits }, job);
     });
     await commitEach(user, writes);
-    return { id: byteString(Buffer.from(id)) };
+    return {};
   },
 });
 
@@ -178,12 +179,7 @@ async function changeOf(
   holds: Operation[],
 ): Promise<Change> {
   const { layout } = queue;
-  // A job's entry name is looked up under `job`, or else is the id itself. A dead job has no entry.
-  const name = state === "dead" ? "" : (queue.get(layout.job + id)?.text() ?? id);
-  let key = layout.due + name;
-  if (state === "done") key = layout.result + id;
-  if (state === "dead") key = layout.dead + id;
-  const kv = queue.get(key);
+  const { kv, name } = entryOf(queue, { id, state });
   const source = sourceOf(queue);
   if (items !== undefined && action === "remove")
     throw new Refusal(

@@ -3,7 +3,7 @@ import { countedRanges, listSchedules, readJob, readJobs, readStatus } from "@ra
 import type { JobInfo, JobState } from "@raftkv/client/internal";
 import { byteString, defineCall } from "../../call.js";
 import { Refusal } from "../../replies.js";
-import { QUEUE_NAME, readQueue, stateOf } from "./reader.js";
+import { QUEUE_NAME, entryOf, readQueue, stateOf } from "./reader.js";
 import type { StoredQueue } from "./reader.js";
 
 const PAGE = 25;
@@ -28,7 +28,9 @@ const queueStatus = defineCall({
       );
       if (cutCounts.has(layout.result)) cut.push("done");
       if (cutCounts.has(layout.folders)) cut.push("waiting");
-      return { ...status, cut, mayWrite, nowMs, revision };
+      // The page looks at these keys if the reply to a change is lost.
+      const places = { paused: layout.paused, schedules: layout.cron, jobs: layout.job };
+      return { ...status, cut, places, mayWrite, nowMs, revision };
     }),
 });
 
@@ -39,10 +41,10 @@ const queueSchedules = defineCall({
     readQueue(user, given, async (queue) => {
       const schedules = [];
       for await (const { data, ...schedule } of listSchedules(queue, {})) {
-        if (schedules.length === SCHEDULES_MAX) return { schedules, more: true };
+        if (schedules.length === SCHEDULES_MAX) return { schedules, more: true, revision: queue.revision };
         schedules.push({ ...schedule, data: jsonOf(data, PREVIEW_BYTES) });
       }
-      return { schedules, more: false };
+      return { schedules, more: false, revision: queue.revision };
     }),
 });
 
@@ -96,6 +98,7 @@ function shownJob(queue: StoredQueue, info: JobInfo, bytesMax: number) {
   return {
     ...info,
     id: byteString(Buffer.from(id)),
+    changedAt: entryOf(queue, info).kv?.modRevision ?? null,
     data: payload === null ? jsonOf(data, bytesMax) : headOf(payload.value, bytesMax),
     progress: jsonOf(progress, bytesMax),
     result: jsonOf(result, bytesMax),

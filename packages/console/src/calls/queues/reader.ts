@@ -110,6 +110,14 @@ export function readQueue<Result>(
   });
 }
 
+/** Returns the key that holds a job in its state, and the name of the job's entry. A dead job has no entry. */
+export function entryOf(queue: StoredQueue, { id, state }: { id: string; state: JobState }) {
+  const { dead, due, job, result } = queue.layout;
+  // An entry's name is looked up under `job`, or else is the id itself.
+  const name = state === "dead" ? "" : (queue.get(job + id)?.text() ?? id);
+  return { name, kv: queue.get(state === "done" ? result + id : state === "dead" ? dead + id : due + name) };
+}
+
 export function stateOf(text: string): JobState {
   const state = JOB_STATES.find((one) => one === text);
   if (state === undefined) throw new Refusal("INVALID_ARGUMENT", `a job is ${JOB_STATES.join(", ")}`);
