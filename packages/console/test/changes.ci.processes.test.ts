@@ -3,12 +3,11 @@ import { until } from "@raftkv/kit";
 import { expect } from "chai";
 import { describeInBrowser, expectAccessible, openPage, startConsole, urlOf } from "./support/browser.js";
 import type { Page } from "./support/browser.js";
+import { findingOf, press, see } from "./support/page.js";
 
-const press = (page: Page, name: string): Promise<void> =>
-  page.getByRole("button", { name, exact: true }).first().click();
-const see = (page: Page, text: string | RegExp): Promise<void> => page.getByText(text).first().waitFor();
+type Request = Awaited<ReturnType<Page["waitForRequest"]>>;
+
 const valueField = (page: Page) => page.locator("textarea");
-const dialogCloses = (page: Page): Promise<void> => page.locator("dialog").waitFor({ state: "detached" });
 
 /** Starts a node, lets `prepare` fill it, and opens a view. */
 async function open(view: string, prepare: (client: Client) => Promise<unknown> = async () => {}) {
@@ -21,25 +20,25 @@ async function open(view: string, prepare: (client: Client) => Promise<unknown> 
   return { client, cluster, page, stored };
 }
 
-/** Lets `act` make a change whose reply is lost, after which the node answers nothing until the page has said so. */
-async function loseReply(page: Page, name: string, act: () => Promise<void>): Promise<void> {
-  let isDown = false;
-  await page.route("**/api/*", async (route) => {
-    if (!isDown && !route.request().url().endsWith(`/${name}`)) return route.continue();
-    if (!isDown) {
-      isDown = true;
-      await route.fetch();
-    }
-    return route.abort();
-  });
-  await act();
-  await see(page, "may have been made");
-  await page.unrouteAll({ behavior: "wait" });
+/** Presses a button whose call gets no reply, and lets `meanwhile` run before the node answers again. */
+async function loseReply(
+  page: Page,
+  verb: string,
+  meanwhile: (deliver: () => Promise<unknown>) => Promise<unknown>,
+): Promise<string> {
+  let isDown = true;
+  await page.route("**/api/settle", (route) => (isDown ? route.abort() : route.continue()));
+  await page.route("**/api/{put,remove,addJob}", (route) => route.abort(), { times: 1 });
+  const [request] = await Promise.all([page.waitForRequest("**/api/{put,remove,addJob}"), press(page, verb)]);
+  await meanwhile(() => deliver(request));
+  isDown = false;
+  return findingOf(page);
 }
 
-/** Loses the reply to the next call of this name, and nothing else. */
-function loseOneReply(page: Page, name: string): Promise<unknown> {
-  return page.route(`**/api/${name}`, (route) => route.fetch().then(() => route.abort()), { times: 1 });
+/** Sends a request of the page as a slow proxy would, after the page has given up on it. */
+async function deliver(request: Request): Promise<void> {
+  const init = { method: "POST", headers: request.headers(), body: request.postData() };
+  await (await fetch(request.url(), init)).text();
 }
 
 async function paste(page: Page, text: string): Promise<void> {
@@ -58,98 +57,96 @@ async function addDeadJobs(client: Client): Promise<void> {
 
 describeInBrowser("the console's changes", () => {
   describe("after a lost reply", () => {
-    it("knows its own save, once the node answers again", async () => {
-      const { page } = await open("#/keys?key=k", (client) => client.put("k", "old"));
+    it("says that a save was not made only once it cannot arrive any more, and keeps the text", async () => {
+      const { client, page, stored } = await open("#/keys?key=k", (client) => client.put("k", "old"));
       await press(page, "Edit");
       await valueField(page).fill("new");
-      await loseReply(page, "put", () => press(page, "Save"));
-      await valueField(page).waitFor({ state: "detached" });
-      expect(await page.locator("pre").innerText()).to.equal("new");
-    });
-
-    it("knows its own save, although the text was changed and sent again meanwhile @long", async () => {
-      const { page, stored } = await open("#/keys?key=k", (client) => client.put("k", "old"));
-      await press(page, "Edit");
-      await valueField(page).fill("frist");
-      await loseReply(page, "put", async () => {
-        await press(page, "Save");
-        await see(page, "may have been made");
-        await valueField(page).fill("first");
-        await press(page, "Save");
-      });
-      await see(page, "Version 2");
+      let deliverLate = async (): Promise<unknown> => null;
+      expect(await loseReply(page, "Save", async (deliver) => (deliverLate = deliver))).to.match(
+        /^Not saved/,
+      );
+      await deliverLate();
+      expect((await client.get("k"))?.text()).to.equal("old");
+      await expectAccessible(page);
       await press(page, "Save");
-      await stored("k", "first");
+      await stored("k", "new");
+      await page.getByText("Not saved").waitFor({ state: "detached" });
     });
 
-    it("does not take a permanent key for the expiring one that it was to create @long", async () => {
-      const { page } = await open("#/keys?prefix=k&new=1", (client) => client.put("k", ""));
-      await page.getByLabel("Time to live").fill("60");
-      await loseReply(page, "put", () => press(page, "Create"));
-      await press(page, "Create");
-      await see(page, "Look at it again");
-    });
-
-    it("takes a repeated Create or Delete as done @long", async () => {
-      const { client, page } = await open("#/keys?new=1");
-      await page.getByLabel("Key", { exact: true }).fill("k");
-      await loseReply(page, "put", () => press(page, "Create"));
-      await press(page, "Create");
-      await press(page, "Delete…");
-      await loseReply(page, "remove", () => press(page, "Delete"));
-      await press(page, "Delete");
-      await dialogCloses(page);
-      expect(await client.get("k")).to.equal(null);
-    });
-
-    it("does not say that nothing was done, if the key has changed again @long", async () => {
+    it("claims nothing if somebody else has written the key meanwhile @long", async () => {
       const { client, page } = await open("#/keys?key=k", (client) => client.put("k", "old"));
+      const overwrite = (deliver: () => Promise<unknown>) => deliver().then(() => client.put("k", "theirs"));
       await press(page, "Delete…");
-      await loseReply(page, "remove", () => press(page, "Delete"));
-      await client.put("k", "again");
-      await press(page, "Delete");
-      await see(page, "The attempt that got no answer may have been made");
-      expect((await client.get("k"))?.text()).to.equal("again");
+      expect(await loseReply(page, "Delete", overwrite)).to.match(/^Not known/);
+      await press(page, "Cancel");
+      await see(page, "theirs");
+      await press(page, "Edit");
+      await valueField(page).fill("mine");
+      expect(await loseReply(page, "Save", overwrite)).to.match(/^Not known/);
+      await see(page, "Somebody has changed this key");
+      expect(await valueField(page).inputValue()).to.equal("mine");
     });
 
-    it("reads back a restore, an undo, a revert, and the deletion of a prefix @long", async () => {
-      const { client, page, stored } = await open("#/keys?prefix=a/&key=a/k", async (client) => {
-        for (const value of ["first", "second"]) await client.put("a/k", value);
+    it("takes neither a missing key nor somebody else's for proof of what became of a new one @long", async () => {
+      const { client, page } = await open("#/keys?prefix=k&new=1");
+      await page.getByLabel("Time to live").fill("60");
+      const comeAndGo = (deliver: () => Promise<unknown>) => deliver().then(() => client.delete("k"));
+      expect(await loseReply(page, "Create", comeAndGo)).to.match(/^Not known/);
+      expect(await loseReply(page, "Create", () => client.put("k", ""))).to.match(/^Not known/);
+    });
+
+    it("finds a job that was added once, although it has run since @long", async () => {
+      const { client, page } = await open("#/queues?name=mail");
+      await press(page, "Add a job…");
+      await valueField(page).fill("1");
+      let runs = 0;
+      const finding = await loseReply(page, "Add", async (deliver) => {
+        client.queue("mail").work(() => (runs += 1));
+        await deliver();
+        await until(
+          "the job is done",
+          async () => runs > 0 && (await client.count({ prefix: "queues/mail/v1/job/" })) === 0,
+        );
+        await deliver();
       });
-      const confirm = async (name: string, verb: string): Promise<void> => {
-        await page.getByRole("button", { name: verb, exact: true }).waitFor();
-        await loseOneReply(page, name);
-        await press(page, verb);
-        await dialogCloses(page);
-      };
-      await page.getByRole("link", { name: "Version 1" }).click();
-      await press(page, "Restore…");
-      await confirm("put", "Restore");
-      await see(page, "Version 3");
-      await press(page, "Undo the last change…");
-      await confirm("undoKey", "Revert 1 key");
-      await stored("a/k", "second");
-      await press(page, "Delete all…");
-      await confirm("removePrefix", "Delete 1 key");
-      await client.put("a/other", "");
-      await page.getByRole("link", { name: "Revert changes" }).click();
-      await page.getByLabel("Since").fill("10m");
-      await press(page, "Check…");
-      await page.getByRole("button", { name: /^Revert \d/ }).waitFor();
-      await confirm("revert", await page.getByRole("button", { name: /^Revert \d/ }).innerText());
-      expect(await client.get("a/other")).to.equal(null);
+      expect(finding).to.match(/^Saved/);
+      expect(await client.queue("mail").counts()).to.include({ waiting: 0, active: 0 });
+      expect(runs).to.equal(1);
     });
 
-    it("reads back the removal of a job @long", async () => {
-      const { client, page } = await open("#/queues?name=mail", addDeadJobs);
-      await press(page, "Remove…");
-      // The list is held still, so that the dialog does not merely leave with its row.
-      await page.route("**/api/jobs", () => {});
-      await loseOneReply(page, "changeJob");
-      await press(page, "Remove it");
-      await dialogCloses(page);
-      expect((await client.queue("mail").counts()).dead).to.equal(2);
+    it("lets the user leave the dialog and the view, and still tells the outcome @long", async () => {
+      const { page } = await open("#/keys?key=k", (client) => client.put("k", "old"));
+      await press(page, "Delete…");
+      const finding = await loseReply(page, "Delete", async (deliver) => {
+        await deliver();
+        await press(page, "Close");
+        await page.getByRole("link", { name: "Leases" }).click();
+      });
+      expect(finding).to.match(/^Saved/);
     });
+
+    it("does not rule a save out if several nodes answer at its address @long", async () => {
+      const { page } = await open("#/keys?prefix=k&new=1");
+      const elsewhere = () => page.route("**/api/settle", (route) => route.fulfill({ json: { node: "n2" } }));
+      expect(await loseReply(page, "Create", elsewhere)).to.match(/^Not known/);
+    });
+  });
+
+  it("says that a save is under way, and lets nobody discard it, also after a look at another view", async () => {
+    const { page, stored } = await open("#/keys?key=k", (client) => client.put("k", "old"));
+    const held: { continue(): Promise<void> }[] = [];
+    await page.route("**/api/put", (route) => void held.push(route));
+    await press(page, "Edit");
+    await valueField(page).fill("new");
+    await press(page, "Save");
+    await page.getByRole("link", { name: "Leases" }).click();
+    await see(page, "There are no leases");
+    await page.goBack();
+    expect(await page.getByRole("button", { name: "Discard" }).isDisabled()).to.equal(true);
+    await see(page, "Saving…");
+    await held[0]?.continue();
+    await stored("k", "new");
+    await valueField(page).waitFor({ state: "detached" });
   });
 
   it("says that a job was not retried, also after its row has left @long", async () => {
@@ -175,31 +172,33 @@ describeInBrowser("the console's changes", () => {
     await see(page, "This key has expired or been deleted");
   });
 
-  it("stores pasted line ends as they are, shows them, and lets the user choose others", async () => {
-    const { page, stored } = await open("#/keys?new=1");
-    await page.getByLabel("Key", { exact: true }).fill("k");
+  it("takes a value's line ends from the first paste into it, and keeps them through any other", async () => {
+    const { page, stored } = await open("#/keys?prefix=k&new=1");
     await paste(page, "a\r\nb");
     await page.keyboard.type("\nc");
     await press(page, "Create");
     await stored("k", "a\r\nb\r\nc");
 
     await press(page, "Edit");
-    expect(await page.getByLabel("Line ends").inputValue()).to.equal("\r\n");
-    await valueField(page).press("Control+Home");
+    await valueField(page).press("Control+A");
     await paste(page, "x\ny\r");
-    await valueField(page).press("Control+End");
-    await page.keyboard.press("Backspace");
-    await page.keyboard.press("Backspace");
-    expect(await page.locator("option:checked").innerText()).to.equal("Mixed or CR");
-    await expectAccessible(page);
+    expect(await page.getByLabel("Line ends").inputValue()).to.equal("\r\n");
+    await page.keyboard.press("Control+A");
+    await page.keyboard.press("Control+C");
+    expect(await page.evaluate("navigator.clipboard.readText()"), "a copy").to.equal("x\r\ny\r\n");
     await press(page, "Save");
-    await stored("k", "x\ny\ra\r\nb");
+    await stored("k", "x\r\ny\r\n");
+  });
 
-    await see(page, "Version 2");
+  it("edits a value with mixed line ends as bytes, until the user chooses one kind @long", async () => {
+    const { page, stored } = await open("#/keys?key=k", (client) => client.put("k", "a\nb\r\nc\r"));
     await press(page, "Edit");
-    await page.getByLabel("Line ends").selectOption("LF");
+    expect(await valueField(page).inputValue()).to.equal("61 0a 62 0d 0a 63 0d");
+    await expectAccessible(page);
+    await page.getByLabel("Line ends").selectOption("CRLF");
+    expect(await valueField(page).inputValue()).to.equal("a\nb\nc\n");
     await press(page, "Save");
-    await stored("k", "x\ny\na\nb");
+    await stored("k", "a\r\nb\r\nc\r\n");
   });
 
   it("keeps the line ends of lines that are moved within a value @long", async () => {
@@ -209,26 +208,6 @@ describeInBrowser("the console's changes", () => {
       await valueField(page).press(keys);
     await press(page, "Save");
     await stored("k", "b\r\na\r\n");
-  });
-
-  it("has the earlier line ends again after an undo @long", async () => {
-    const { page, stored } = await open("#/keys?key=k", (client) => client.put("k", "a\nb\r\nc\n"));
-    await press(page, "Edit");
-    await valueField(page).press("Control+A");
-    await paste(page, "x\r\ny\r\n");
-    for (const keys of [
-      "Control+Z",
-      "Control+A",
-      "Control+X",
-      "Control+V",
-      "Backspace",
-      "Control+Z",
-      "Control+End",
-      "z",
-    ])
-      await valueField(page).press(keys);
-    await press(page, "Save");
-    await stored("k", "a\nb\r\nc\nz");
   });
 
   it("keeps the user's line ends through a conflict @long", async () => {
@@ -261,13 +240,17 @@ describeInBrowser("the console's changes", () => {
     expect(JSON.stringify(await client.timeToLive("a/mine"))).to.match(/\d{4}/);
   });
 
-  it("keeps a draft when the user follows the link to another member @long", async () => {
+  it("shows a draft while its node is dead, and keeps it when the user follows the link to another @long", async () => {
     const cluster = await startConsole({ nodes: 3 });
     await (await cluster.connect()).put("k", "old");
     const page = await openPage(urlOf(cluster, "#/keys?key=k"));
     await press(page, "Edit");
     await valueField(page).fill("secret");
     await cluster.kill("n1");
+    await page.getByRole("link", { name: "Cluster" }).click();
+    await valueField(page).waitFor({ state: "detached" });
+    await page.goBack();
+    expect(await valueField(page).inputValue()).to.equal("secret");
     const [other] = await Promise.all([
       page.context().waitForEvent("page"),
       page.getByRole("link", { name: "n2" }).click(),
@@ -302,12 +285,14 @@ describeInBrowser("the console's changes", () => {
     expect(await queue.status()).to.include({ dead: 2, delayed: 2, paused: true });
   });
 
-  it("shows a change far along a line, in a conflict and between versions", async () => {
-    const line = (word: string): string => `${"x".repeat(5_000)}${word}${"y".repeat(5_000)}`;
+  it("shows each change far along a line, in a conflict and between versions", async () => {
+    const line = (word: string): string => ["x", "y", "z"].map((one) => one.repeat(5_000)).join(word);
     const { client, page } = await open("#/keys?key=k", (client) => client.put("k", line("before")));
     const expectChange = async (): Promise<void> => {
-      expect(await page.locator("del").innerText()).to.match(/from column 4,961: x{40}beforey{40}…/);
-      expect(await page.locator("ins").innerText()).to.match(/from column 4,961: x{40}aftery{40}…/);
+      for (const [line, word] of Object.entries({ del: "before", ins: "after" }))
+        expect(await page.locator(line).innerText()).to.match(
+          new RegExp(`^from column 4,961: x{40}${word}y{40}… from column [\\d,]+: y{40}${word}z{40}…`),
+        );
     };
     await press(page, "Edit");
     await client.put("k", line("after"));
@@ -321,7 +306,7 @@ describeInBrowser("the console's changes", () => {
     const { page } = await open("#/keys?key=k", async (client) => {
       for (let version = 1; version <= 22; version += 1) await client.put("k", String(version));
     });
-    await press(page, "Older");
+    await page.getByRole("link", { name: "Older" }).click();
     await page.getByRole("link", { name: "Version 1", exact: true }).click();
     await press(page, "Restore…");
     await press(page, "Restore");

@@ -3,6 +3,7 @@ import type { Client } from "@raftkv/client";
 import { expect } from "chai";
 import { describeInBrowser, expectAccessible, openPage, startConsole, urlOf } from "./support/browser.js";
 import type { Page } from "./support/browser.js";
+import { visit } from "./support/visit.js";
 
 const SINCE = /Out of date since \d\d:\d\d:\d\d/;
 /** Each view's address, and a text that it shows once `fill` has run for that round. */
@@ -104,6 +105,7 @@ describeInBrowser("the console in an outage", () => {
     await see(pageOf("#/cluster"), "The cluster has no majority.");
     await pageOf("#/cluster").locator(".chart strong").first().getByText("–").waitFor();
     await see(pageOf("#/clients"), `The clients of ${others.join(", ")} are missing`);
+    await see(pageOf("#/clients"), "Refused and repeated attempts count too");
     await expectAccessible(pageOf("#/members"));
     await cluster.start(...others);
     await fillFor(3);
@@ -111,6 +113,59 @@ describeInBrowser("the console in an outage", () => {
     await inEachView(
       async ({ page }) => void expect(await page.evaluate("window.isFirstLoad")).to.equal(true),
     );
+  });
+
+  it("renews a view that polls rarely as soon as its node is back @long", async () => {
+    const cluster = await startConsole();
+    const page = await openPage(urlOf(cluster, "#/leases"));
+    // On this clock every call is slow, and the long pause that follows two slow calls never ends.
+    await page.evaluate(`{
+      const [now, wait] = [performance.now.bind(performance), setTimeout];
+      let readings = 0;
+      performance.now = () => now() + 1000 * (readings += 1);
+      window.pauses = 0;
+      window.setTimeout = (then, ms) => (ms > 10000 ? void (pauses += 1) : wait(then, ms));
+    }`);
+    await until("both lists rest", () => page.evaluate<boolean>("pauses >= 2"));
+    await cluster.kill("n1");
+    await bar(page).waitFor();
+    await page.route("**/api/session", (route) => route.abort());
+    await cluster.start("n1");
+    await fill(await cluster.connect(), 1);
+    await page.unrouteAll();
+    await see(page, "candidate-1");
+  });
+
+  it("drops the error of a refused change once the majority is back @long", async () => {
+    const cluster = await startConsole({ nodes: 3 });
+    const page = await openPage(urlOf(cluster, "#/queues?name=mail"));
+    await see(page, "Pause");
+    for (const name of ["n2", "n3"]) await cluster.kill(name);
+    await bar(page).waitFor();
+    await page.getByRole("button", { name: "Pause" }).click();
+    await see(page, "UNAVAILABLE");
+    await cluster.start("n2", "n3");
+    await page.getByText("UNAVAILABLE").first().waitFor({ state: "detached" });
+  });
+
+  it("draws no load for the seconds of a leader that has died with its figures @long", async () => {
+    const cluster = await startConsole({ nodes: 3 });
+    const { name } = await cluster.settled();
+    const own = name === "n1" ? "n2" : "n1";
+    const [client, call] = [await cluster.connect(), await visit(cluster, { node: name })];
+    await until("the leader has served writes, and the follower reads, for some seconds", async () => {
+      await client.put("key", "");
+      await (await fetch(`http://${cluster.endpoint(own)}/kv/key`)).text();
+      return (await call("cluster", { since: 0 })).points.filter(([, writes]) => writes > 0).length >= 2;
+    });
+    const { points } = await call("cluster", { since: 0 });
+    await client.close();
+    await cluster.kill(name);
+    const page = await openPage(urlOf(cluster, "", own), { timezoneId: "UTC" });
+    await see(page, `The cluster is serving, but ${name} is down.`);
+    const readings = (await page.evaluate<string[]>(READ_CURVE)).join("\n");
+    for (const [second] of points.filter(([, writes]) => writes > 0))
+      expect(readings).to.not.contain(new Date(second * 1000).toISOString().slice(11, 19));
   });
 
   it("loads a folder that was opened while the node was down @long", async () => {
@@ -148,7 +203,6 @@ describeInBrowser("the console in an outage", () => {
 
   it("names the lost majority although many reads wait for a leader @long", async () => {
     const cluster = await startConsole({ nodes: 3 });
-    // The queues of a namespace are listed from memory. A scan for the others ends after a time, with a shorter page.
     const client = (await cluster.connect()).namespace("team/");
     for (let at = 0; at < 20; at += 1) await client.queue(`queue-${at}`).add(at, { delayMs: 3_600_000 });
     const page = await openPage(urlOf(cluster, "#/queues"));
