@@ -37,8 +37,9 @@ export function isOutage(code = ""): boolean {
   return ["NO_ANSWER", "UNAVAILABLE", "TIMEOUT", "OVERLOADED"].includes(code);
 }
 
+/** The node reads numbers of up to 15 digits. */
 export function randomNumber(): number {
-  return Math.floor(Math.random() * Number.MAX_SAFE_INTEGER);
+  return Math.floor(Math.random() * 1e15);
 }
 
 /** Calls the page's own node. The path is relative, so that it also works behind a proxy. @throws {CallError} */

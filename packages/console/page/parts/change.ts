@@ -79,7 +79,7 @@ async function readBack(attempt: number, look: () => Promise<Finding>): Promise<
   } catch (thrown) {
     const error = thrown as CallError;
     const willPass = [...UNKNOWN, "UNAUTHENTICATED"].includes(error.code);
-    if (!willPass && !isOutage(error.code)) return `The page could not look (${error.code}).`;
+    if (!willPass && !isOutage(error.code)) return `The page could not look: ${error.message}`;
     await pause();
     return readBack(attempt, look);
   }
