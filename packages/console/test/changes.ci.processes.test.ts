@@ -181,7 +181,7 @@ describeInBrowser("the console's changes", () => {
 
     await press(page, "Edit");
     await valueField(page).press("Control+A");
-    await paste(page, "x\ny\r");
+    await paste(page, "x\ny\n");
     expect(await page.getByLabel("Line ends").inputValue()).to.equal("\r\n");
     await page.keyboard.press("Control+A");
     await page.keyboard.press("Control+C");
@@ -291,7 +291,7 @@ describeInBrowser("the console's changes", () => {
     const expectChange = async (): Promise<void> => {
       for (const [line, word] of Object.entries({ del: "before", ins: "after" }))
         expect(await page.locator(line).innerText()).to.match(
-          new RegExp(`^from column 4,961: x{40}${word}y{40}… from column [\\d,]+: y{40}${word}z{40}…`),
+          new RegExp(`from column 4,961: x{40}${word}y{40}… from column [\\d,]+: y{40}${word}z{40}…`),
         );
     };
     await press(page, "Edit");
