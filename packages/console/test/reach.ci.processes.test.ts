@@ -68,7 +68,7 @@ describeInBrowser("the reach of the console's buttons", () => {
     expect(await keysUnder("mixed/"), "the streams' records").to.have.length(2);
   });
 
-  it("names the folder that it exports, and neither exports nor deletes it during a search", async () => {
+  it("names the folder that it exports, and neither exports nor deletes it during a search @long", async () => {
     for (const key of ["found/needle", "found/hay"]) await client.put(key, "");
     const page = await open("#/keys?prefix=found/&find=needle");
     await see(page, "Searched 2 keys");
@@ -94,7 +94,7 @@ describeInBrowser("the reach of the console's buttons", () => {
     expect(await page.getByText("Next page").count()).to.equal(0);
   });
 
-  it("gives a line of a difference to the clipboard without its sign or its CR", async () => {
+  it("gives a line of a difference to the clipboard without its sign or its CR @long", async () => {
     await client.put("copied", "a=1\r\nb=1\r\n");
     const page = await open("#/keys?key=copied");
     await press(page, "Edit");
@@ -103,7 +103,7 @@ describeInBrowser("the reach of the console's buttons", () => {
     expect((await page.evaluate<string>("String(getSelection())")).trimEnd()).to.equal("a=2");
   });
 
-  it("proposes the open folder for a new key, until a name is typed", async () => {
+  it("proposes the open folder for a new key, until a name is typed @long", async () => {
     const page = await open("#/keys?prefix=first/&new=1");
     await page.locator("textarea").fill("text");
     await page.goto(urlOf(cluster, "#/keys?prefix=second/&new=1"));
@@ -128,7 +128,7 @@ describeInBrowser("the reach of the console's buttons", () => {
     await opens("1", "Record 1");
   });
 
-  it("keeps a revision of 14 digits on one line", async () => {
+  it("keeps a revision of 14 digits on one line @long", async () => {
     const { revision } = await client.put("restored", "");
     const page = await open("#/members");
     await page.route("**/api/versions", async (route) => {

@@ -101,7 +101,7 @@ function ValueField({ draft, name }: { name: string; draft: Draft }) {
             disabled={isSaving}
             onChange={(event) => choose(event.currentTarget.value)}
           >
-            {isHex && <option value="">Mixed or CR: choose one to edit as text</option>}
+            {isHex && <option value="">Mixed or CR: choose one</option>}
             <option value={"\n"}>LF</option>
             <option value={"\r\n"}>CRLF</option>
           </select>

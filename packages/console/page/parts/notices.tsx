@@ -27,7 +27,7 @@ export function Doubts() {
   return (
     <div class="doubts" role="status">
       {all.map(({ finding, what }, at) => (
-        <p class={`bar notice ${finding === true ? "good" : "warn"}`}>
+        <p class={finding === true ? "notice good" : "notice warn"}>
           <span class="grow">
             <strong>{finding === true ? "Saved" : finding === false ? "Not saved" : "Not known"}:</strong>{" "}
             <Text bytes={what} />.{" "}
