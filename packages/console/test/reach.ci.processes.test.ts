@@ -129,20 +129,21 @@ describeInBrowser("the reach of the console's buttons", () => {
   });
 
   it("keeps a revision of 14 digits on one line @long", async () => {
+    const long = "32345678901234";
     const { revision } = await client.put("restored", "");
     const page = await open("#/members");
     await page.route("**/api/versions", async (route) => {
       const body = (await (await route.fetch()).text()).replace(
         `"modRevision":${revision}`,
-        `"modRevision":${3e13}`,
+        `"modRevision":${long}`,
       );
       await route.fulfill({ body });
     });
     await page.goto(urlOf(cluster, "#/keys?key=restored"));
-    await see(page, String(3e13));
+    await see(page, long);
     const lines = await page.evaluate(`{
       const range = document.createRange();
-      range.selectNodeContents([...document.querySelectorAll("td")].find((cell) => cell.innerText === "${3e13}"));
+      range.selectNodeContents([...document.querySelectorAll("td")].find((cell) => cell.innerText === "${long}"));
       range.getClientRects().length;
     }`);
     expect(lines).to.equal(1);

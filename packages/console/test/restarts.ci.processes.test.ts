@@ -238,7 +238,9 @@ async function restartAt(moment: Moment, scene: Omit<Scene, "name">, kinds: type
     const [finding, what] = [await findingOf(page), `${kind}, killed ${moment}`];
     const wasMade = await isMade();
     if (moment !== "during") expect(wasMade, what).to.equal(moment === "after");
-    expect(finding, `${what}: ${finding}`).to.match(wasMade ? (says?.made ?? /^Saved/) : (says?.notMade ?? /^Not saved/));
+    expect(finding, `${what}: ${finding}`).to.match(
+      wasMade ? (says?.made ?? /^Saved/) : (says?.notMade ?? /^Not saved/),
+    );
     await page.locator(".outage, .stale, [role=alert]").first().waitFor({ state: "detached" });
     if (kind === "edit" && wasMade) await page.locator("pre", { hasText: "third" }).waitFor();
     if (kind === "edit" && !wasMade) expect(await page.locator("textarea").inputValue()).to.equal("third");

@@ -206,13 +206,11 @@ export function useAction() {
   const run = (work: () => Promise<unknown>, onDone?: () => void): void => {
     if (state.isBusy) return;
     setState({ isBusy: true, error: null });
-    work().then(
-      (result) => {
-        setState({ isBusy: false, error: null });
-        if (result !== false && isShown.current) onDone?.();
-      },
-      (error: CallError) => setState({ isBusy: false, error }),
-    );
+    const finish = (result: unknown): void => {
+      setState({ isBusy: false, error: null });
+      if (result !== false && isShown.current) onDone?.();
+    };
+    work().then(finish, (error: CallError) => setState({ isBusy: false, error }));
   };
   return { ...state, run };
 }
