@@ -239,8 +239,8 @@ export abstract class ReadableStore {
   }
 
   /**
-   * Lists the changes of whole revisions from `fromRevision` on. The first revision is listed in full even if it
-   * exceeds the limits. The caller continues at `nextRevision`.
+   * Lists the changes of whole revisions from `fromRevision` on. `ChangesLimit` says where a list ends.
+   * The caller continues at `nextRevision`.
    * @throws {CompactedError} `fromRevision` is below the compaction floor, or at it without `limit.fromFloor`.
    */
   changes(fromRevision: number, limit: ChangesLimit): Promise<ChangeList> {

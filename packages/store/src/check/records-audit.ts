@@ -101,6 +101,7 @@ export class RecordsAudit {
     this.#tally.add(modRevision, sub, record.bytes[record.from] ?? 0);
     // The key's previous change must exist. The check is skipped if this change created the key (version 1), because
     // the previous change can then only be a deletion, and deletions may have been garbage-collected (S4).
+    // Most keys need no view, as their previous change lies above the floor.
     if (version !== 1 && previous <= this.#position.floor) this.#expectChange(userKeyOf(record), previous);
   }
 

@@ -10,7 +10,7 @@ import { levelTableName } from "./level-manifest.js";
 import type { LevelTable } from "./level-manifest.js";
 import { readAt } from "./level-tables.js";
 
-/** A run's first read has about this size, and blocks like a get, because a short range needs no other. */
+/** A run's first read has about this size, and is synchronous like a get, because a short range needs no other. */
 const FIRST_READ_BYTES = 40 * 1024;
 /** Each cursor keeps two reads in memory, so a larger block is rejected and left to LevelDB's iterator. */
 const READ_BYTES_MAX = 4 * 1024 * 1024;

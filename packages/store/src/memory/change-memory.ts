@@ -31,8 +31,8 @@ export interface PlacedPut {
 
 /**
  * Stores a memtable's changes in order, in large buffers (slabs). They are kept as bytes, because V8's garbage
- * collector would copy each object twice. The write queue reads the changes from here. Readers do too, until LevelDB
- * has the changes.
+ * collector would copy each object twice. The write queue reads the changes from here. So do lookups, until LevelDB
+ * has the changes, and lists, until the flush.
  */
 export class ChangeMemory {
   readonly #values: ValueSlabs;

@@ -6,7 +6,7 @@ import type { Position } from "../record/position.js";
 import { attachedKey } from "../record/record-keys.js";
 import { expectMark } from "./lease-marks.js";
 import type { MarkSource } from "./lease-marks.js";
-import { aliveAt } from "./range.js";
+import { aliveAt } from "./history.js";
 import { shortParts } from "../checkpoint/metadata.js";
 import type { Metadata } from "../checkpoint/metadata.js";
 import type { Version } from "../record/version.js";

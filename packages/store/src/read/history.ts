@@ -6,6 +6,8 @@ import type { LatestVersions } from "../memory/latest-versions.js";
 import { decodeRecord } from "../record/record.js";
 import { changeKey } from "../record/record-keys.js";
 import type { Memtables } from "../memory/memtable.js";
+import type { ScannedKey } from "../memory/scanned-key.js";
+import { isDeletion } from "../record/version.js";
 import type { Version } from "../record/version.js";
 import type { WriteQueue } from "../disk/write-queue.js";
 
@@ -69,6 +71,17 @@ export class History {
     source.copy(value, 0, valueStart, valueEnd);
     return value;
   }
+}
+
+/** Returns the scanned key's version at `revision`, or null if the key did not exist then. See `History.at`. */
+export function aliveAt(
+  { history }: { readonly history: History },
+  { key, latest }: ScannedKey,
+  revision: number,
+  onStep?: (from: Version) => void,
+): Version | null {
+  const version = history.at(latest, key, revision, onStep);
+  return version === null || isDeletion(version) ? null : version;
 }
 
 /** Reads a change from LevelDB. @throws {StoreCorruptError} it is missing or has the wrong revision. */

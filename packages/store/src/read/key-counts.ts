@@ -83,10 +83,11 @@ export class KeyCounts {
     const source = { ...this.#parts, floor };
     return source.pins.during(floor, async () => {
       let added = 0;
-      for (let from = floor + 1, left = kept.count / KEYS_PER_CHANGE; from <= last; left -= LIST.maxChanges) {
-        // A list also ends where its source does, so a second one is always allowed.
-        if (left < -LIST.maxChanges) return null;
-        const maxChanges = Math.min(LIST.maxChanges, kept.count / KEYS_PER_CHANGE);
+      const maxChanges = Math.min(LIST.maxChanges, kept.count / KEYS_PER_CHANGE);
+      // A list also ends where its source does, which takes one more.
+      let listsLeft = 1 + Math.ceil(kept.count / KEYS_PER_CHANGE / LIST.maxChanges);
+      for (let from = floor + 1; from <= last;) {
+        if (listsLeft-- === 0) return null;
         const list = await listChanges(source, from, last, { ...LIST, maxChanges, range });
         if (list.nextRevision === from) return null;
         // A key's first version creates it, and the version of a deletion is 0.

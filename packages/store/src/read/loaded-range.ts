@@ -6,7 +6,7 @@ import type { LatestVersions } from "../memory/latest-versions.js";
 import type { KeyValue } from "../record/key-value.js";
 import { attachedTo, userKeyOf } from "../record/record-keys.js";
 import type { Position } from "../record/position.js";
-import { aliveAt } from "./range.js";
+import { aliveAt } from "./history.js";
 import { peekKey } from "./read-key.js";
 import { isTimeLeft, scanTurn } from "./scan-turns.js";
 import type { Version } from "../record/version.js";

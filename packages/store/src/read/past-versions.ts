@@ -1,9 +1,9 @@
 import { asBuffer, simulator, tunable } from "@raftkv/base";
 import type { KeyRange } from "@raftkv/base";
 import type { ScannedKey } from "../memory/scanned-key.js";
-import { isDeletion } from "../record/version.js";
 import type { Version } from "../record/version.js";
 import type { StoreParts } from "../store-parts.js";
+import { aliveAt } from "./history.js";
 import { listChanges } from "./change-list.js";
 
 /** A walk with fewer lookups than this gains too little from a list. */
@@ -50,14 +50,15 @@ export class PastVersions {
   }
 
   /** Returns the version of a key that has changed since the revision, or null if the key did not exist then. */
-  of({ key, latest }: ScannedKey): Version | null {
+  of(scanned: ScannedKey): Version | null {
+    const { key, latest } = scanned;
     const { history } = this.#source;
     const listed = this.#revisions.get(latest.key);
     simulator?.mark("a past version is found through the key's next change", listed !== undefined);
     if (listed !== undefined) return listed === 0 ? null : history.change(latest.key, key, listed);
     let lookups = 0;
     let nextChange = 0;
-    const version = history.at(latest, key, this.#revision, ({ modRevision }) => {
+    const version = aliveAt(this.#source, scanned, this.#revision, ({ modRevision }) => {
       lookups += 1;
       nextChange = modRevision;
     });
@@ -66,7 +67,7 @@ export class PastVersions {
       this.#walks.lookups += lookups;
       this.#walks.distances += nextChange - this.#revision;
     }
-    return version === null || isDeletion(version) ? null : version;
+    return version;
   }
 
   /** Lists more of the history, unless the keys change so rarely that it would cost more than their walks. */
@@ -76,16 +77,17 @@ export class PastVersions {
     this.#walks = { count: 0, lookups: 0, distances: 0 };
     this.#lookupsDue *= 2;
     const distance = Math.ceil(distances / count);
-    // Keys that change in every revision need no margin.
+    // The list ends a few average distances on, or after one revision if the keys change in each.
     const last = Math.min(this.#revision + 1 + DISTANCES * (distance - 1), this.#source.position.revision);
     if (distance > maxChanges || last < this.#listedTo) return;
-    const limit = { maxChanges, maxBytes: 1024 * maxChanges, isStrict: true, range: this.#range };
+    const limit = { maxChanges, maxBytes: 256 * maxChanges, isForScan: true, range: this.#range };
     const list = await listChanges({ ...this.#source, floor: this.#revision }, this.#listedTo, last, limit);
     for (const { key, previousRevision } of list.changes) {
       const name = asBuffer(key).toString("latin1");
       if (!this.#revisions.has(name)) this.#revisions.set(name, previousRevision);
     }
     this.#listedTo = list.nextRevision;
+    // Lists do not pay if most changes are of other keys.
     if (list.skipped > DISTANCES * maxChanges) this.#lookupsDue = Infinity;
   }
 }

@@ -10,7 +10,6 @@ import { PastVersions } from "./past-versions.js";
 import type { PastSource } from "./past-versions.js";
 import { RangeValues, VALUES_AT_ONCE } from "./range-values.js";
 import { isTimeLeft } from "./scan-turns.js";
-import { isDeletion } from "../record/version.js";
 import type { Version } from "../record/version.js";
 import type { RangeSource } from "./inlined-values.js";
 
@@ -62,7 +61,7 @@ export interface RangeList extends RangeSummary {
   readonly entries: KeyValueList;
 }
 
-/** Whether a read's result is just the number of keys in its range. A budget of `skips` depends on the way there (F1). */
+/** Whether a read's result is just the number of keys in its range. One with `skips` must visit them all (S25). */
 export function isPlainCount(query: RangeQuery): boolean {
   return query.countOnly === true && query.skips === undefined && matcherOf(query) === null;
 }
@@ -202,12 +201,6 @@ class RangeReader {
     }
     return true;
   }
-}
-
-/** Returns the scanned key's version at `revision`, or null if the key did not exist then. */
-export function aliveAt(source: ScanSource, scanned: ScannedKey, revision: number): Version | null {
-  const version = source.history.at(scanned.latest, scanned.key, revision);
-  return version === null || isDeletion(version) ? null : version;
 }
 
 const NO_VALUE: ValueRef = { source: Buffer.alloc(0), valueStart: 0, valueEnd: 0, isHeld: true };

@@ -125,12 +125,12 @@ describe("Store.changes (S24)", () => {
       await store.close();
     }));
 
-  it("C5: pauses in a large revision, which a strict list leaves out", async () => {
+  it("C5: pauses in a large revision, which a list for a scan leaves out", async () => {
     const store = await openWithGroup(join(await makeDirectory(), "1"));
     const operations = Array.from({ length: 10_000 }, (_, at) => put(at));
     await applyTo(store, [put(1), { kind: "txn", operations }], 2);
     const limit = { maxChanges: 5, maxBytes: Infinity };
-    expect(await store.changes(1, { ...limit, isStrict: true }))
+    expect(await store.changes(1, { ...limit, isForScan: true }))
       .to.include({ nextRevision: 2 })
       .and.have.nested.property("changes.length", 1);
     let hasPaused = false;

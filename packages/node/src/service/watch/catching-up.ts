@@ -35,8 +35,8 @@ export interface CatchingUpOptions {
 
 /**
  * Replays history from the store to the watchers that are behind. Each chunk of history is read once for all watchers
- * whose position is in it, so a thousand watches that resume at one revision cost a single pass. It skips the keys
- * before and after all of theirs. Watchers whose positions are in different chunks take turns. A slow watcher's chunk
+ * whose position is in it, so a thousand watches that resume at one revision cost a single pass. It has only the
+ * smallest range around their keys. Watchers whose positions are in different chunks take turns. A slow watcher's chunk
  * is read again later, unless `WatchHistory` has kept it (F6).
  *
  * A *position* is a revision and `sub`, a change's index within it. `seenBefore` moves a watcher to a position.

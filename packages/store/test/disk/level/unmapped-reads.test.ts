@@ -17,7 +17,7 @@ import { withSeeds } from "../../support/random.js";
 
 /** With `mappedBytesMax` 0, even the smallest history is read directly from the files. */
 const SMALL = { writeBufferBytes: 65_536, blockBytes: 1_024, blockCacheBytes: 8_192, mappedBytesMax: 0 };
-const OPTIONS = { ...storeOptions(SMALL), create: true };
+const OPTIONS = { ...storeOptions(SMALL), create: true, openTablesMax: 4 };
 const REVISIONS = Array.from({ length: 3_000 }, (_, at) => at + 1);
 
 const keyOf = (revision: number): Buffer =>
