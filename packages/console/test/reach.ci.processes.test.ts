@@ -68,6 +68,20 @@ describeInBrowser("the reach of the console's buttons", () => {
     expect(await keysUnder("mixed/"), "the streams' records").to.have.length(2);
   });
 
+  it("F15: deletes nothing in a folder that has a queue", async () => {
+    await client.put("shop/setting", "");
+    const queue = client.namespace("shop/").queue("mail");
+    await queue.add(1);
+    const page = await open("#/keys?prefix=shop/");
+    await press(page, "Delete all…");
+    await page.getByRole("button", { name: /^Delete \d+ keys?$/ }).click();
+    await see(page, "queue mail has keys here");
+    expect([(await queue.counts()).waiting, (await client.get("shop/setting"))?.text()]).to.deep.equal([
+      1,
+      "",
+    ]);
+  });
+
   it("names the folder that it exports, and neither exports nor deletes it during a search @long", async () => {
     for (const key of ["found/needle", "found/hay"]) await client.put(key, "");
     const page = await open("#/keys?prefix=found/&find=needle");

@@ -75,6 +75,8 @@ function ValueField({ draft, name }: { name: string; draft: Draft }) {
       text.slice(selectionStart, selectionEnd).replace(LINE_END, lineEnd),
     );
     event.preventDefault();
+    // Unlike a new value, this command leaves the browser's undo intact.
+    if (event.type === "cut" && !isSaving) document.execCommand("delete");
   };
   const settled = useSettled(draft);
   const facts = useMemo(() => factsOf(settled), [settled]);
@@ -89,6 +91,7 @@ function ValueField({ draft, name }: { name: string; draft: Draft }) {
           value={text}
           spellcheck={false}
           onCopy={copy}
+          onCut={copy}
           onPaste={adoptLineEnd}
           onInput={({ currentTarget }) => update({ text: currentTarget.value, isTouched: true })}
         />

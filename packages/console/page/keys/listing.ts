@@ -1,7 +1,7 @@
 // Loads the rows of the Keys view. Each call to the node does bounded work, so a page may take several calls.
-import { useState } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
 import type { Row } from "../../src/calls/key-lists.js";
-import { call, renew, steps, useLoad } from "../parts/calls.js";
+import { call, steps, useLoad } from "../parts/calls.js";
 
 /** This many rows fill a large screen. Each row that is a large folder costs the node a seek. */
 const PAGE_ROWS = 30;
@@ -25,9 +25,11 @@ const EMPTY = {
 
 /** Fills one page step by step, and then counts its folders. `countAll` lifts the limit on one folder's count. */
 export function useListing(place: Place) {
-  const [unlimited, setUnlimited] = useState<readonly string[]>([]);
+  const [, redraw] = useState({});
+  const loading = useRef<AbortSignal | undefined>(undefined);
   const { data = EMPTY, error } = useLoad<typeof EMPTY>(place, async (signal, _, show) => {
     let listing = EMPTY;
+    loading.current = signal;
     const take = (from: string) =>
       call(
         place.text === "" ? "browse" : "search",
@@ -40,16 +42,26 @@ export function useListing(place: Place) {
       show((listing = { ...step, rows, searched, isDone }));
       if (isDone) break;
     }
-    for (const row of listing.rows) {
-      const max = unlimited.includes(row.key) ? Infinity : AUTO_SCAN_MAX.counted;
-      while (row.kind === "folder" && row.next !== null && row.count < max) {
-        const step = await call("count", { prefix: row.key, from: row.next, revision: 0 }, signal);
-        [row.count, row.next] = [row.count + step.count, step.next];
-        show(listing);
-      }
-    }
+    for (const row of listing.rows) await countOn(row, AUTO_SCAN_MAX.counted, signal, () => show(listing));
     return listing;
   });
-  const countAll = ({ key }: Row): void => (setUnlimited([...unlimited, key]), renew());
+  // After a failure, the row still offers to go on.
+  const countAll = (row: Row): void =>
+    void countOn(row, Infinity, loading.current, () => redraw({})).catch(() => undefined);
   return { ...data, error, countAll };
+}
+
+async function countOn(
+  row: Row,
+  max: number,
+  signal: AbortSignal | undefined,
+  show: () => void,
+): Promise<void> {
+  while (row.kind === "folder" && row.next !== null && row.count < max) {
+    const from = row.next;
+    const step = await call("count", { prefix: row.key, from, revision: 0 }, signal);
+    // Another count of this row may have taken the same step.
+    if (row.next === from) [row.count, row.next] = [row.count + step.count, step.next];
+    show();
+  }
 }

@@ -9,6 +9,7 @@ import { counted, msOf, number } from "../parts/format.js";
 import { Confirm } from "../parts/notices.js";
 import { go } from "../parts/route.js";
 import { Text } from "../parts/text.js";
+import { currentTicket } from "../parts/ticket.js";
 import { countOf } from "./states.js";
 import type { QueueAddress, State, Status } from "./states.js";
 
@@ -28,6 +29,9 @@ export function changeJob(queue: QueueAddress, seen: Job, action: Action): Promi
   return change(`the ${VERBS[action].noun} of the job ${id}`, send, () => lookAtJob(queue, seen, action));
 }
 
+/** A job in such a state does not run by itself. */
+const isFinished = (state: string): boolean => state === "dead" || state === "done";
+
 async function lookAtJob(queue: QueueAddress, seen: Job, action: Action): Promise<Finding> {
   try {
     const { job: now, nowMs } = await call("job", { ...queue, id: seen.id });
@@ -40,7 +44,8 @@ async function lookAtJob(queue: QueueAddress, seen: Job, action: Action): Promis
     return !isSame && (isStarted || `It is ${now.state} now, and has changed since you saw it.`);
   } catch (error) {
     if ((error as CallError).code !== "JOB_NOT_FOUND") throw error;
-    return "It is no longer in the queue: it was removed, or has run.";
+    const isRemoved = action === "remove" && isFinished(seen.state);
+    return isRemoved || "It is no longer in the queue: it was removed, or has run.";
   }
 }
 
@@ -75,6 +80,7 @@ export function ChangeAll({ action, queue, state, status }: ChangeAllProps) {
       left += jobs.filter(({ changedAt }) => (changedAt ?? 0) <= seen.revision).length;
       if (left > status[state]) break;
     }
+    if (left === 0 && isFinished(state)) return true;
     // An equal count proves nothing if it was cut, or if other jobs may have begun to wait without being written.
     if (left === status[state] && !status.cut.includes(state) && state !== "waiting") return false;
     return `${left === 0 ? "None" : `At least ${number(left)}`} of these jobs ${left > 1 ? "are" : "is"} still ${state}.`;
@@ -134,13 +140,22 @@ export function RemoveJob({ isSkip, job, queue }: { queue: QueueAddress; job: Jo
   );
 }
 
+/** The form shows again what was sent but not saved, because its dialog may be closed after a lost reply. */
+const unsaved = new Map<string, Record<"data" | "priority" | "delay", string>>();
+
 /** With `like`, the form begins as a copy of that job, and leads on to the new one. */
 export function AddJob({ like, queue, status }: { queue: QueueAddress; status: Status; like?: Job }) {
   const data = toLossyText(like?.data?.bytes ?? "");
-  const [draft, setDraft] = useState({ data, priority: like?.priority ?? "normal", delay: "0" });
-  const [id] = useState(`console-${randomNumber().toString(36)}`);
+  const place = JSON.stringify([currentTicket(), queue, like?.id]);
+  const [draft, setDraft] = useState(
+    unsaved.get(place) ?? { data, priority: like?.priority ?? "normal", delay: "0" },
+  );
+  const [isSending, setSending] = useState(false);
+  // Dead and done jobs are listed by their ids.
+  const [id] = useState(`console-${Date.now()}-${randomNumber().toString(36)}`);
   const field = (name: keyof typeof draft) => ({
     value: draft[name],
+    [name === "priority" ? "disabled" : "readOnly"]: isSending,
     onInput: ({ currentTarget }: { currentTarget: { value: string } }) =>
       setDraft({ ...draft, [name]: currentTarget.value }),
   });
@@ -150,7 +165,12 @@ export function AddJob({ like, queue, status }: { queue: QueueAddress; status: S
     const job = { id, data: fromText(draft.data.trim()), priority: draft.priority, delayMs };
     // Only this job has the key, so any trace of it shows that the job was added, even if it has run since.
     const look = (since: number) => lookAtPut(fromText(status.places.jobs) + id, since, () => true);
-    return change(`the new job ${id}`, () => call("addJob", { ...queue, ...job }), look);
+    unsaved.set(place, draft);
+    setSending(true);
+    const send = () => call("addJob", { ...queue, ...job });
+    const isSaved = await change(`the new job ${id}`, send, look).finally(() => setSending(false));
+    if (isSaved) unsaved.delete(place);
+    return isSaved;
   };
   return (
     <Confirm

@@ -14,7 +14,7 @@ const attemptsByNode = new WeakMap<Service, Map<number, ConsoleUser | null>>();
 function attemptsOf({ service }: ConsoleUser): Map<number, ConsoleUser | null> {
   const attempts = attemptsByNode.get(service) ?? new Map<number, ConsoleUser | null>();
   attemptsByNode.set(service, attempts);
-  if (attempts.size > REMEMBERED_MAX) attempts.delete(attempts.keys().next().value as number);
+  while (attempts.size > REMEMBERED_MAX) attempts.delete(attempts.keys().next().value as number);
   return attempts;
 }
 
@@ -28,7 +28,10 @@ export function beginAttempt(user: ConsoleUser, response: ServerResponse): void 
   response.once("close", () => attempts.set(attempt, null));
 }
 
-/** Returns once the attempt has either taken effect or never will. It names the node for which that holds. */
+/**
+ * Returns once the attempt has either taken effect or never will. It names the node for which that holds.
+ * The exception is a write that the node sent to the leader before a restart, and that the network still holds.
+ */
 const settle = defineCall({
   kind: "write",
   takes: { attempt: "count" },

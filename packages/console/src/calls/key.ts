@@ -1,5 +1,6 @@
 import { TTL_MS_MAX, chunkRange, keyTimeToLiveRequest, shownLease } from "@raftkv/protocol";
 import { prefixRange, singleKey } from "@raftkv/base";
+import { queueOfTimeStream } from "@raftkv/client/internal";
 import type { Compare, KeyRange, KeyTimeToLiveReply, TxnOp } from "@raftkv/protocol";
 import { byteString, defineCall } from "../call.js";
 import { Refusal } from "../replies.js";
@@ -98,6 +99,13 @@ const removePrefix = defineCall({
     const { streams } = await user.read(whole, ({ machine }) =>
       machine.streams.list({ prefix, after: null, limit: Infinity }),
     );
+    // A queue's keys have no undo, and a part of them is of no use without the rest (F15, C35).
+    const [queue] = streams.flatMap(({ name }) => queueOfTimeStream(byteString(name)) ?? []);
+    if (queue !== undefined)
+      throw new Refusal(
+        "RESERVED_KEY",
+        `the queue ${Buffer.from(queue.name, "latin1").toString()} has keys here, so nothing was deleted: delete the other folders one by one, and its jobs under Queues`,
+      );
     // The page neither lists nor counts the records of streams, so only the stretches between them are deleted.
     const records = streams.map(({ name }) => chunkRange(name));
     const stretches = [whole.start, ...records.map(({ end }) => end as Uint8Array)].map((start, at) => ({
@@ -118,12 +126,16 @@ function deletionOf(range: KeyRange): TxnOp {
   return { kind: "delete", range, wantPrevious: false };
 }
 
-function hasModRevision(key: Uint8Array, modRevision: number): Compare {
+export function hasModRevision(key: Uint8Array, modRevision: number): Compare {
   return { range: singleKey(key), target: "mod", relation: "=", operand: modRevision };
 }
 
 /** Every change of keys depends on what its user has seen, and is not done if a compare fails. */
-async function commit(user: ConsoleUser, compares: Compare[], then: TxnOp[]): Promise<{ isDone: boolean }> {
+export async function commit(
+  user: ConsoleUser,
+  compares: Compare[],
+  then: TxnOp[],
+): Promise<{ isDone: boolean }> {
   return { isDone: (await user.write({ kind: "txn", compares, then, else: [] }, "txn")).succeeded };
 }
 

@@ -29,6 +29,7 @@ import { setImmediate } from "@raftkv/base/timers";
 import { defineCall } from "../../call.js";
 import { Refusal } from "../../replies.js";
 import type { ConsoleUser } from "../../console-user.js";
+import { commit, hasModRevision } from "../key.js";
 import { someJobs } from "./looks.js";
 import { QUEUE_NAME, entryOf, readQueue, stateOf } from "./reader.js";
 import type { StoredQueue } from "./reader.js";
@@ -130,21 +131,30 @@ const addJob = defineCall({
         "the data has a number that JavaScript cannot hold exactly: write it as a string",
       );
     // This write changes nothing, but brings the time of an idle cluster's last entry up to date.
-    await commitEach(user, [del(new Layout(given.name.toString(), given.namespace.toString()).job)]);
+    const { job: jobs } = new Layout(given.name.toString(), given.namespace.toString());
+    await commitEach(user, [del(jobs)]);
     const { writes } = await readQueue(user, given, async (queue) => {
       const { layout, limits, loggedMs } = queue;
       if ((await readStatus(queue, queue.nowMs, {})).ordered)
         throw new Refusal("INVALID_ARGUMENT", "this queue is ordered, so its items are added by a program");
-      if (queue.get(layout.job + given.id.toString()) !== null)
-        throw new Refusal("CONFLICT", "the job was added already");
       // This node's clock may be wrong, and the time of the last entry is too early, so it counts as a stale reading (C15).
       const clock = { isFresh: false, nameAt, nameAfter: (ms: number) => nameAt(loggedMs + ms) };
       const extras = priority === "normal" ? undefined : { priority };
       const job = { ...JOB_DEFAULTS, ...NOT_ATTEMPTED, id: given.id.toString(), data, delayMs, extras };
       return jobWrites({ clock, layout, limits }, job);
     });
-    await commitEach(user, writes);
-    return {};
+    const isNew = hasModRevision(Buffer.from(jobs + given.id.toString()), 0);
+    if (
+      (
+        await commit(
+          user,
+          [isNew],
+          writes.map(({ op }) => op),
+        )
+      ).isDone
+    )
+      return {};
+    throw new Refusal("CONFLICT", "the job was added already");
   },
 });
 
