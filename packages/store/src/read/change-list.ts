@@ -42,6 +42,8 @@ export interface ChangesLimit {
    * revision that exceeds a limit, even if that is the first.
    */
   readonly isForScan?: boolean;
+  /** Gives it the priority of a scan for a log entry. */
+  readonly isForEntry?: boolean;
 }
 
 export interface ChangeList {
@@ -160,7 +162,7 @@ class WholeRevisions {
   pause(): Promise<void> | null {
     const visited = this.#changes.length + this.#skipped;
     if (this.#limit.isForScan !== true) return visited % CHANGES_PER_TURN === 0 ? nextTurn() : null;
-    return visited % ITERATED_PER_TURN === 1 && !isTimeLeft() ? scanTurn(false) : null;
+    return visited % ITERATED_PER_TURN === 1 && !isTimeLeft() ? scanTurn(this.#limit.isForEntry === true) : null;
   }
 
   /** Decodes the header of the change that `add` gets next. @throws {StoreCorruptError} it is malformed. */

@@ -40,6 +40,7 @@ export class KeyCounts {
   keep(range: KeyRange, revision: number, count: number): void {
     if (range.start.length + (range.end?.length ?? 0) > BOUNDS_BYTES_MAX) return;
     const kept = { ...boundsOf(range), revision, count };
+    this.#kept.delete(nameOf(kept));
     this.#kept.set(nameOf(kept), kept);
     const [oldest = ""] = this.#kept.keys();
     if (this.#kept.size > COUNTS_MAX) this.#kept.delete(oldest);

@@ -71,7 +71,7 @@ export class PastVersions {
   }
 
   /** Lists more of the history, unless the keys change so rarely that it would cost more than their walks. */
-  async list(): Promise<void> {
+  async list(isForEntry: boolean): Promise<void> {
     const { count, distances } = this.#walks;
     const maxChanges = this.#lookupsDue * CHANGES_PER_LOOKUP;
     this.#walks = { count: 0, lookups: 0, distances: 0 };
@@ -80,7 +80,7 @@ export class PastVersions {
     // The list ends a few average distances on, or after one revision if the keys change in each.
     const last = Math.min(this.#revision + 1 + DISTANCES * (distance - 1), this.#source.position.revision);
     if (distance > maxChanges || last < this.#listedTo) return;
-    const limit = { maxChanges, maxBytes: 256 * maxChanges, isForScan: true, range: this.#range };
+    const limit = { maxChanges, maxBytes: 256 * maxChanges, isForScan: true, isForEntry, range: this.#range };
     const list = await listChanges({ ...this.#source, floor: this.#revision }, this.#listedTo, last, limit);
     for (const { key, previousRevision } of list.changes) {
       const name = asBuffer(key).toString("latin1");

@@ -75,11 +75,12 @@ export async function readRange(
 ): Promise<RangeList> {
   const reader = new RangeReader(source, query, revision, onFound);
   const { entries } = reader;
+  const isForEntry = onFound !== null || query.isForEntry === true;
   const scan = new LatestScan(source, query.range, {
     order: query.order,
     liveAt: revision,
     keysWanted: query.countOnly === true ? undefined : reader.limit,
-    isForEntry: onFound !== null || query.isForEntry === true,
+    isForEntry,
   });
   try {
     while (await scan.nextStep()) {
@@ -88,7 +89,7 @@ export async function readRange(
       reader.step(scan);
       while (!reader.complete()) await scan.nextTurn();
       if (reader.isFull) return { revision, entries, more: true, count: null };
-      if (reader.past?.isListDue === true) await reader.past.list();
+      if (reader.past?.isListDue === true) await reader.past.list(isForEntry);
     }
     return { revision, entries, more: false, count: reader.count };
   } finally {

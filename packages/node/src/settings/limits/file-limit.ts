@@ -19,7 +19,7 @@ export function openFilesMax(limits: () => string = processLimits): number | nul
   return soft === undefined ? null : Number(soft);
 }
 
-/** Returns how many tables of the history the store may keep open, which is only a sixth of a low limit. */
+/** Returns how many tables of the history the store may keep open: a sixth of a low limit, and none of an unknown one. */
 export function openTablesMax(filesMax = openFilesMax()): number {
   return Math.min(512, Math.floor((filesMax ?? 0) / 6));
 }
