@@ -15,6 +15,10 @@ import type { RangeReader } from "./range-query.js";
 const SLASH = 0x2f;
 /** A page has this many keys for each entry that the last one gave, so it stays small among large folders. */
 const PAGE_KEYS = { perEntry: 16, max: 4_096 };
+/** Folders of up to `keys` keys are read through, in pages that are small enough not to hold up other requests. */
+const SMALL_FOLDER = { keys: 128, pageKeysMax: 512 };
+/** A page that stays within one folder does not show whether a larger one would pay, so some pages try that. */
+const TRIAL = { firstPage: 3, everyPages: 17 };
 
 export interface ListOptions extends GetOptions {
   /** The maximum number of entries. */
@@ -53,16 +57,17 @@ export async function listLevel(ranges: RangeReader, given: Bytes, options: List
   const entries: { key: Bytes; isFolder: boolean }[] = [];
   let start = after === null ? prefix : behind(toBytes("key", after));
   let revision = options.revision ?? 0;
-  for (let found = 1, isFirst = true; ; isFirst = false) {
-    const pageSize = Math.min(Math.max(found, 1) * PAGE_KEYS.perEntry, PAGE_KEYS.max);
+  for (let pages = 0, pageSize = PAGE_KEYS.perEntry; ; pages += 1) {
+    if (pages % TRIAL.everyPages === TRIAL.firstPage) pageSize = Math.max(pageSize, SMALL_FOLDER.keys);
     const query = { ...read, revision, pageSize, keysOnly: true };
-    const page = (await ranges.pages("list", { prefix, start }, query, !isFirst).next()).value as FoundPage;
+    const page = (await ranges.pages("list", { prefix, start }, query, pages > 0).next()).value as FoundPage;
     ({ revision } = page);
-    found = 0;
-    for (const { key } of page.entries as readonly { key: Uint8Array }[]) {
+    let [found, neededKeys] = [0, 0];
+    for (const [at, { key }] of (page.entries as readonly { key: Uint8Array }[]).entries()) {
       if (Buffer.compare(key, start) < 0) continue;
       start = behind(key);
       found += 1;
+      neededKeys = at + 1;
       const isFolder = folderOf(key).length > 0;
       if (!isFolder && isChunkKey(key)) continue;
       if (entries.length === limit) return { revision, entries, more: true };
@@ -73,5 +78,15 @@ export async function listLevel(ranges: RangeReader, given: Bytes, options: List
     }
     if (!page.more || (end !== null && Buffer.compare(start, end) >= 0))
       return { revision, entries, more: false };
+    pageSize = nextPageSize(Math.max(found, 1), neededKeys);
   }
+}
+
+/**
+ * Returns the size of the page after one that gave `found` entries with its first `neededKeys` keys. Reading through a
+ * small folder is quicker than a round trip that skips it, so pages grow among small folders and shrink among large ones.
+ */
+function nextPageSize(found: number, neededKeys: number): number {
+  const throughFolders = Math.min(2 * neededKeys, found * SMALL_FOLDER.keys, SMALL_FOLDER.pageKeysMax);
+  return Math.max(throughFolders, Math.min(found * PAGE_KEYS.perEntry, PAGE_KEYS.max));
 }
