@@ -1,3 +1,4 @@
+import { performance } from "@raftkv/base/timers";
 import { invalid } from "../base/invalid.js";
 import type { Client } from "../client.js";
 import type { KeyValue } from "../model/key-value.js";
@@ -48,12 +49,16 @@ interface Origin {
   readonly createRevision: number;
   readonly modRevision: number;
   readonly lifetimeMs: number;
+  /** The `performance.now()` time until which the key is known to last. */
+  readonly lastsUntilMs: number;
 }
 
 const OPTIONS = new OptionNames<SessionStoreOptions>({ prefix: true, session: true, ttlSeconds: true });
 const DAY_SECONDS = 86_400;
 /** express-session recomputes `originalMaxAge` from the clock, so the number drifts although nobody has changed it. */
 const DRIFT_MS_MAX = 1_000;
+/** A session is stored this much longer than its lifetime, so that the requests within that time need not renew it. */
+const SPARE = { share: 0.01, msMax: 60_000 };
 
 /** Creates a store for express-session or @fastify/session. @throws {RaftKvError} INVALID_ARGUMENT. */
 export function sessionStore<Base extends object>(
@@ -123,6 +128,7 @@ class Sessions {
 
   async get(id: string): Promise<SessionData | null> {
     const key = this.#keyOf(id);
+    const askedAtMs = performance.now();
     const [kv, ttl] = await Promise.all([this.#client.get(key), this.#client.timeToLive(key)]);
     if (kv === null || ttl === null) return null;
     if (ttl.remainingMs === 0) {
@@ -131,14 +137,11 @@ class Sessions {
       return (await deletion.commit()).succeeded ? null : this.get(id);
     }
     const session = decode(kv);
+    const [{ cookie }, lifetimeMs] = [session, this.#lifetimeMsOf(session)];
     // A touch renews only the key's TTL, so the stored date may be out of date.
-    if (
-      session.cookie?.expires &&
-      typeof session.cookie.originalMaxAge === "number" &&
-      ttl.remainingMs !== null
-    )
-      session.cookie.expires = new Date(Date.now() + ttl.remainingMs).toISOString();
-    this.#setOrigin(session, kv, this.#lifetimeMsOf(session));
+    if (cookie?.expires && typeof cookie.originalMaxAge === "number" && ttl.remainingMs !== null)
+      cookie.expires = new Date(Date.now() + Math.min(ttl.remainingMs, lifetimeMs)).toISOString();
+    this.#setOrigin(session, kv, lifetimeMs, askedAtMs + (ttl.remainingMs ?? 0));
     return session;
   }
 
@@ -146,7 +149,7 @@ class Sessions {
     const key = this.#keyOf(id);
     const origin = this.#originOf(session, key);
     const lifetimeMs = this.#lifetimeMsOf(session);
-    const write = put(key, this.#encodeAnyway(session), { ttlSeconds: toTtlSeconds(lifetimeMs) });
+    const write = put(key, this.#encodeAnyway(session), ttlFor(lifetimeMs));
     const { results } = await this.#client
       .txn<string>()
       .if(...(origin === null ? [] : [compare(key).createRevision.equals(origin.createRevision)]))
@@ -180,7 +183,7 @@ class Sessions {
    */
   async compareAndSet(id: string, generation: string, session: SessionData): Promise<void> {
     const key = this.#keyOf(id);
-    const write = put(key, encode(session), { ttlSeconds: toTtlSeconds(this.#lifetimeMsOf(session)) });
+    const write = put(key, encode(session), ttlFor(this.#lifetimeMsOf(session)));
     const jsonPrefix = `{"${METADATA}":{"generation":${JSON.stringify(generation)}`;
     let conditions = [
       compare(key).value.greaterThan(jsonPrefix),
@@ -212,10 +215,11 @@ class Sessions {
         const kv = await tx.get(key);
         if (kv?.createRevision !== origin.createRevision) return;
         const value = encodeJson({ ...decode(kv), cookie: session.cookie }, null);
-        tx.put(key, value, { ttlSeconds: toTtlSeconds(lifetimeMs) });
+        tx.put(key, value, ttlFor(lifetimeMs));
       });
       return;
     }
+    if (origin !== null && origin.lastsUntilMs > performance.now() + lifetimeMs) return;
     // Without an origin, revision 0 matches nothing, so this call only fetches the current version.
     const newerVersion = await this.#renew(key, origin?.modRevision ?? 0, lifetimeMs);
     if (newerVersion === null || (origin !== null && newerVersion.createRevision !== origin.createRevision))
@@ -229,7 +233,7 @@ class Sessions {
     const { results } = await this.#client
       .txn<string>()
       .if(compare(key).version.greaterThan(0), compare(key).modRevision.equals(modRevision))
-      .then(touch(key, { ttlSeconds: toTtlSeconds(lifetimeMs) }))
+      .then(touch(key, ttlFor(lifetimeMs)))
       .else(get(key))
       .commit();
     return results[0]?.kind === "get" ? results[0].kv : null;
@@ -248,8 +252,9 @@ class Sessions {
     session: object,
     { createRevision, key, modRevision }: KeyValue<string>,
     lifetimeMs: number,
+    lastsUntilMs = -Infinity,
   ): void {
-    this.#origins.set(session, { key, createRevision, modRevision, lifetimeMs });
+    this.#origins.set(session, { key, createRevision, modRevision, lifetimeMs, lastsUntilMs });
   }
 
   #originOf(session: object, key: string): Origin | null {
@@ -267,6 +272,10 @@ class Sessions {
   #keyOf(id: string): string {
     return this.#prefix + digest(id);
   }
+}
+
+function ttlFor(lifetimeMs: number): { readonly ttlSeconds: number } {
+  return { ttlSeconds: toTtlSeconds(lifetimeMs + Math.min(Math.floor(lifetimeMs * SPARE.share), SPARE.msMax)) };
 }
 
 /** The generation comes first, where `compareAndSet` looks for it. */
