@@ -62,8 +62,11 @@ export class Channel {
     };
     const names = first === null ? new NameBook() : first.#names;
     const dial: Dial = (target, topology) => new Connection(target, settings, topology, requester, names);
+    // A second channel carries the renewals of the first one's leases.
+    const isIdle = (): boolean => first === null && watches.isEmpty && this.leases.isEmpty;
     // The finder reports here when nodes come and go, so that requests and watches move to another node.
     const owner: LeaderFinderOwner = {
+      isIdle,
       tryAgain: () => {
         onChange();
         dispatcher.schedule();
@@ -92,8 +95,9 @@ export class Channel {
       settings,
       logins,
       first === null ? this.#hedge : null,
+      isIdle,
     );
-    const watches = new WatchSet(dispatcher, timeoutMs, () => unavailable(finder, timeoutMs));
+    const watches: WatchSet = new WatchSet(dispatcher, timeoutMs, () => unavailable(finder, timeoutMs));
     this.#first = first;
     this.#names = names;
     this.settings = settings;

@@ -80,12 +80,13 @@ export class Dispatcher implements SessionTransport {
     settings: Settings,
     logins: Pick<Logins, "logIn"> | null = null,
     hedge: RenewalHedge | null = null,
+    isIdle: () => boolean = () => false,
   ) {
     this.hedge = hedge;
     this.#logins = logins;
     this.#finder = finder;
     this.#settings = settings;
-    this.#sessions = new SessionKeeper(settings.sessionTtlMs, this);
+    this.#sessions = new SessionKeeper(settings.sessionTtlMs, this, isIdle);
     this.#queue = new SendQueue(finder, this.#sessions, settings.sessions, this.#fail.bind(this));
   }
 

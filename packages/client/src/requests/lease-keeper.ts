@@ -44,6 +44,10 @@ export class LeaseKeeper {
     this.#limits = limits;
   }
 
+  get isEmpty(): boolean {
+    return this.#leases.size === 0;
+  }
+
   async grant(options: LeaseOptions): Promise<Lease> {
     const ttlMs = toTtlMs((options as LeaseOptions | undefined)?.ttlSeconds ?? Number.NaN);
     toCallback("onLost", options.onLost);

@@ -21,25 +21,30 @@ export interface SessionTransport {
   readonly wantsSession: boolean;
 }
 
-/** Opens a session for the client's first write, keeps it alive, and replaces it if it expires. */
+/**
+ * Opens a session for the client's first write, and replaces it if it expires. Each keep-alive is an entry in the log,
+ * so an idle client lets its session lapse once all its writes are settled (C36).
+ */
 export class SessionKeeper {
   readonly #transport: SessionTransport;
   readonly #ttlMs: number;
+  readonly #isIdle: () => boolean;
   #current: Session | null = null;
   #opening: PendingRequest | null = null;
   #keepAliveTimer: Timer | null = null;
 
-  constructor(ttlMs: number, transport: SessionTransport) {
+  constructor(ttlMs: number, transport: SessionTransport, isIdle: () => boolean) {
+    this.#isIdle = isIdle;
     this.#ttlMs = ttlMs;
     this.#transport = transport;
   }
 
   /**
-   * Returns the session for new writes, or null if there is none or it may have expired, as after a long stall. An
+   * Returns the session for new writes, or null if there is none or it may expire, as after a long stall or rest. An
    * expired session cannot deduplicate, so a write whose reply was lost would fail with OUTCOME_UNKNOWN (C1).
    */
   currentAt(now: number): Session | null {
-    return this.#current === null || this.#current.mayHaveExpired(now) ? null : this.#current;
+    return this.#current === null || this.#current.needsRenewal(now) ? null : this.#current;
   }
 
   /** The request that `open` has in flight, or null. */
@@ -51,6 +56,9 @@ export class SessionKeeper {
   open(): void {
     if (this.#opening !== null) return;
     const startedAt = performance.now();
+    const last = this.#current;
+    // Asking for a session that has lapsed would only cost a round trip.
+    if (last?.isLapsing === true && !last.hasWrites && last.mayHaveExpired(startedAt)) this.lost(last);
     const sessionToConfirm = this.#current;
     simulator?.mark("a client asks whether its session still exists", sessionToConfirm !== null);
     this.#opening = this.#transport.start(
@@ -91,6 +99,10 @@ export class SessionKeeper {
   #keepAlive(): void {
     const session = this.#current;
     if (session === null || performance.now() - session.heardAt < session.ttlMs / 8) return;
+    if (!session.hasWrites && this.#isIdle()) {
+      session.isLapsing = true;
+      return;
+    }
     // The outcome is ignored here, because the dispatcher itself records a reply and reports an expired session. After
     // any other error, the next tick of the timer tries again.
     const ignore = (): void => {};

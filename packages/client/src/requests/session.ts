@@ -21,6 +21,8 @@ export class Session {
   readonly ttlMs: number;
   /** A lower bound, in `performance.now()` time, on when the cluster last saw activity in this session. */
   heardAt: number;
+  /** Whether the client has left out a keep-alive since the last answer. */
+  isLapsing = false;
   /** The ends of the list of unsettled writes, which is in id order and linked through `earlier` and `later`. */
   #oldestWrite: SessionWrite | null = null;
   #newestWrite: SessionWrite | null = null;
@@ -45,6 +47,15 @@ export class Session {
     return this.#oldestWrite !== null && this.#nextId - this.#oldestWrite.id >= ID_SPAN_MAX;
   }
 
+  get hasWrites(): boolean {
+    return this.#oldestWrite !== null;
+  }
+
+  /** Returns whether the session could expire under a new write. One that lapses must have half of its TTL left. */
+  needsRenewal(now: number): boolean {
+    return this.mayHaveExpired(this.isLapsing ? now + this.ttlMs / 2 : now);
+  }
+
   /** Returns whether a full TTL has passed since the last confirmed activity, so that the session may have expired. */
   mayHaveExpired(now: number): boolean {
     return now - this.heardAt > this.ttlMs;
@@ -56,6 +67,7 @@ export class Session {
    */
   heard({ dueAt, timeoutMs }: SessionWrite): void {
     this.heardAt = Math.max(this.heardAt, dueAt - timeoutMs);
+    this.isLapsing = false;
   }
 
   /** Adds a write, whose id must be higher than all earlier ones. */

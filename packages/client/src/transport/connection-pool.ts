@@ -144,7 +144,7 @@ export class ConnectionPool {
   }
 
   #keepHomeAndStandby(hint: LeaderHint | null, leader: Connection, now: number): void {
-    const standby = this.#standby(leader);
+    const standby = this.standby(leader);
     this.#dropSpare(leader, standby, leader.isRelayed ? hint : null);
     if (this.home !== null && this.#mayDial(this.home, now)) this.#dial(this.home);
     else if (standby === null) this.#dialStandby(leader, now);
@@ -198,7 +198,7 @@ export class ConnectionPool {
   }
 
   /** Returns the standby connection, which may still be connecting, or null. */
-  #standby(leader: Connection): Connection | null {
+  standby(leader: Connection): Connection | null {
     let connectingStandby: Connection | null = null;
     for (const connection of this.#connections.values()) {
       if (connection === leader || connection.welcome?.nodeName === leader.welcome?.nodeName) continue;
@@ -272,7 +272,7 @@ export class ConnectionPool {
     if (leader === null || !leader.mayAsk)
       return Math.max(this.#nextDialAt, this.endpoints.nextRetryAt(this.#hasConnection));
     if (this.home !== null && !this.#hasConnection(this.home)) return this.endpoints.get(this.home).retryAt;
-    if (this.#standby(leader) === null) return this.endpoints.nextRetryAt(this.#standbyExclusion(leader));
+    if (this.standby(leader) === null) return this.endpoints.nextRetryAt(this.#standbyExclusion(leader));
     return Number.POSITIVE_INFINITY;
   }
 

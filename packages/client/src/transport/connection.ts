@@ -64,6 +64,8 @@ export interface TopologyListener {
   membersChanged(connection: Connection, members: readonly MemberAddress[]): void;
   /** Called when the last in-flight request is answered, so that a spare connection can be dropped. */
   idle(connection: Connection): void;
+  /** Returns whether the silent connection may go without its next ping. */
+  mayRest(connection: Connection): boolean;
   /** Called at most once when the connection fails, even if it never opened. It is not called after `close`. */
   down(connection: Connection, error: RaftKvError): void;
 }
@@ -112,6 +114,7 @@ export class Connection {
   #stream: Socket | null = null;
   #ended = false;
   #congested = false;
+  #hasSentSinceHeard = false;
   readonly #frame = new FrameBuilder();
   #lastError: Error | null = null;
   #stopHandshakeTimer = (): void => {};
@@ -165,6 +168,15 @@ export class Connection {
   /** Whether requests that need a leader may be sent here. */
   get mayAsk(): boolean {
     return this.askAgainAt === 0;
+  }
+
+  /** Whether the node owes a reply. A request that has timed out counts until the node's next sign of life. */
+  get isAwaited(): boolean {
+    return this.#hasSentSinceHeard || this.inFlight.size > 0;
+  }
+
+  get hasRested(): boolean {
+    return this.#silence?.hasRested === true;
   }
 
   /** The count also grows while a large reply is still arriving. */
@@ -255,9 +267,7 @@ export class Connection {
       // A node that keeps pinging without reading the pongs must not exhaust this process's memory (C7).
       if (socket.bufferedAmount < this.#settings.maxBufferedBytes) socket.pong(data);
     });
-    socket.on("pong", () => {
-      this.#silence?.heard(performance.now());
-    });
+    socket.on("pong", () => this.#heard());
     socket.on("unexpected-response", (request, response) => {
       request.destroy();
       this.fail(refusedUpgrade(response, this.isRelayed));
@@ -309,6 +319,7 @@ export class Connection {
     // goes down.
     if (socket.readyState !== WebSocket.OPEN) return;
     keepSocketsGoing();
+    this.#hasSentSinceHeard = true;
     // Write to the socket directly, so that the WebSocket header and the payload take one write. `ws` would use two.
     this.#stream?.write(withHead(bytes, true), () => {
       if (!this.#congested || this.#ended || socket.bufferedAmount >= maxBufferedBytes) return;
@@ -318,9 +329,14 @@ export class Connection {
     if (socket.bufferedAmount >= maxBufferedBytes) this.#congested = true;
   }
 
+  #heard(): void {
+    this.#hasSentSinceHeard = false;
+    this.#silence?.heard(performance.now());
+  }
+
   #received(data: RawData, isBinary: boolean): void {
     if (this.#ended) return;
-    this.#silence?.heard(performance.now());
+    this.#heard();
     if (!isBinary || !Buffer.isBuffer(data))
       this.fail(new ProtocolError("the node sent text, where only binary messages are spoken"));
     else if (this.welcome === null) this.#receivedHelloAnswer(data);
@@ -403,6 +419,7 @@ export class Connection {
     this.welcome = welcome;
     this.#stopHandshakeTimer();
     this.#silence = new SilenceDetector(this.#stream, this.#settings.silenceTimeoutMs, {
+      mayRest: () => this.#topology.mayRest(this),
       ping: () => {
         if (this.#socket.readyState === WebSocket.OPEN) this.#socket.ping();
       },

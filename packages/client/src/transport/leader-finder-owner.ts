@@ -3,6 +3,8 @@ import type { Connection } from "./connection.js";
 
 /** The callbacks through which `LeaderFinder` reroutes requests and watches. */
 export interface LeaderFinderOwner {
+  /** Returns whether the client is free of watches and leases, which need to hear of a failure at once. */
+  isIdle(): boolean;
   /** Called when a node may have become available for waiting requests. */
   tryAgain(): void;
   /** Called when a connection breaks. Its requests are still in `connection.inFlight` and will get no reply. */

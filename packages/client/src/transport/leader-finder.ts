@@ -25,6 +25,8 @@ import { giveUpAfter } from "../base/give-up.js";
 const HELPER_MS = 250;
 /** The backoff for a node that cannot serve right now, unless it specifies a delay itself. */
 const NODE_BACKOFF_MS = { first: 20, last: 400 };
+/** A cluster with this many members can lose the leader and the standby together, and still elect a leader. */
+const MEMBERS_TO_OUTLAST_TWO = 5;
 
 /**
  * Determines which nodes can serve a request. "write" needs the leader, "linearizable" needs a node that can reach the
@@ -46,6 +48,7 @@ export class LeaderFinder implements ConnectionPoolOwner {
   /** The highest term for which a leader was reported. Hints from older terms are stale. */
   #leaderTerm = 0;
   #limits: Limits | null = null;
+  #memberCount = 0;
   #stopHelperTimer: (() => void) | null = null;
 
   /** @param known a finder of the same client, whose leader and addresses this one starts from. */
@@ -188,12 +191,27 @@ export class LeaderFinder implements ConnectionPoolOwner {
   }
 
   membersChanged(connection: Connection, members: readonly MemberAddress[]): void {
+    this.#memberCount = members.length;
     this.#pool.endpoints.learn(members, connection === this.#leaderConnection());
     this.seek();
   }
 
   idle(connection: Connection): void {
     if (connection !== this.#leaderConnection()) this.seek();
+  }
+
+  /**
+   * Pings are rare only while the client waits for nothing, and a standby would report the leader's successor (C36).
+   * The standby itself must be watched if it serves the reads, or if the cluster could go on without both nodes.
+   */
+  mayRest(connection: Connection): boolean {
+    const leader = this.#leaderConnection();
+    if (leader === null || leader.isRelayed || !leader.mayAsk || !this.#owner.isIdle()) return false;
+    const needsStandby = connection.isDirectTo(this.#pool.home) || this.#memberCount >= MEMBERS_TO_OUTLAST_TWO;
+    if (connection !== leader && needsStandby) return false;
+    if (this.#pool.firstOpen(({ isAwaited }) => isAwaited) !== null) return false;
+    const standby = this.#pool.standby(leader);
+    return standby !== null && standby.isOpen && !standby.isLeaderless;
   }
 
   leaderChanged(connection: Connection, leader: LeaderHint | null): void {
@@ -331,5 +349,6 @@ function isUpToDate(connection: Connection): boolean {
 }
 
 function canHelp(connection: Connection): boolean {
-  return isUpToDate(connection) && !connection.isSlow && connection.isWritable && !connection.congested;
+  const { congested, hasRested, isSlow, isWritable } = connection;
+  return isUpToDate(connection) && !isSlow && !hasRested && isWritable && !congested;
 }

@@ -3,7 +3,12 @@ import { LinkProgress } from "@raftkv/protocol";
 import { clearInterval, performance, setInterval } from "@raftkv/base/timers";
 import type { Timer } from "@raftkv/base/timers";
 
+/** A resting peer is spared this many checks, so it is pinged every 12 s by default, in time for a load balancer. */
+const REST_CHECKS = 16;
+
 export interface SilentPeer {
+  /** Whether nobody would be held up if the peer's failure were noticed late. */
+  readonly mayRest: () => boolean;
   readonly ping: () => void;
   /** Called when the peer has been silent for the whole timeout. Checks continue until `stop` is called. */
   readonly gone: (silentMs: number) => void;
@@ -11,7 +16,8 @@ export interface SilentPeer {
 
 /**
  * Detects a peer that vanished without closing the connection (power loss, network failure, SIGSTOP). The detector
- * sends a ping after half of the timeout, and gives up after the full timeout.
+ * sends a ping after half of the timeout, and gives up after the full timeout. While the peer may rest, the count
+ * stops short of the ping. Once the rest ends, the peer therefore has its usual time to answer, and no more.
  */
 export class SilenceDetector {
   readonly #stream: Socket | null;
@@ -23,6 +29,9 @@ export class SilenceDetector {
   #heardAt = performance.now();
   #checkedAt = this.#heardAt;
   #bytesRead = 0;
+  /** The number of checks that the peer was spared since its last sign of life. */
+  #restedChecks = 0;
+  #hasPinged = false;
 
   constructor(stream: Socket | null, timeoutMs: number, peer: SilentPeer) {
     this.#stream = stream;
@@ -32,9 +41,16 @@ export class SilenceDetector {
     this.#timer = setInterval(() => this.#check(), this.#everyMs);
   }
 
+  /** Whether the peer may have failed unnoticed during a rest. */
+  get hasRested(): boolean {
+    return this.#restedChecks > 0;
+  }
+
   /** @param atMs the `performance.now()` time of a sign of life. A future time extends the timeout. */
   heard(atMs: number): void {
     this.#heardAt = Math.max(this.#heardAt, atMs);
+    this.#restedChecks = 0;
+    this.#hasPinged = false;
   }
 
   stop(): void {
@@ -46,11 +62,22 @@ export class SilenceDetector {
     const late = now - this.#checkedAt - this.#everyMs;
     this.#checkedAt = now;
     // This process was stalled and has not read its socket, so the silence is not the peer's fault.
-    this.heard(late > this.#everyMs ? now : Math.min(now, this.#heardAt + late));
+    const excusedUntil = late > this.#everyMs ? now : Math.min(now, this.#heardAt + late);
+    this.#heardAt = Math.max(this.#heardAt, excusedUntil);
     this.#checkStream(now);
     const silentMs = now - this.#heardAt;
     if (silentMs >= this.#timeoutMs) this.#peer.gone(silentMs);
-    else if (silentMs * 2 >= this.#timeoutMs) this.#peer.ping();
+    else if (silentMs * 2 >= this.#timeoutMs) this.#restOrPing();
+  }
+
+  #restOrPing(): void {
+    if (!this.#hasPinged && this.#restedChecks < REST_CHECKS && this.#peer.mayRest()) {
+      this.#restedChecks += 1;
+      this.#heardAt += this.#everyMs;
+    } else {
+      this.#hasPinged = true;
+      this.#peer.ping();
+    }
   }
 
   /** On a slow link, pings and pongs queue behind data, so any moving bytes count as a sign of life. */

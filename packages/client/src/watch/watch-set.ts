@@ -83,6 +83,10 @@ export class WatchSet implements WatchRegistry {
     return this.#closed;
   }
 
+  get isEmpty(): boolean {
+    return this.#registrations.size === 0;
+  }
+
   add(feed: WatchFeed, owner: WatchOwner): void {
     const watch: Registration = {
       feed,

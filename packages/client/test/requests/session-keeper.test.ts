@@ -26,7 +26,7 @@ function setUp() {
     sessionOpened() {},
     sessionRefused() {},
   };
-  const keeper = closeWithTest(new SessionKeeper(TTL_MS, transport));
+  const keeper = closeWithTest(new SessionKeeper(TTL_MS, transport, () => false));
   keeper.open();
   return { keeper, requests, transport };
 }

@@ -292,10 +292,10 @@ describe("sessions (F3)", () => {
     expect(leader.frames.at(-1)?.session?.answeredBelow).to.be.greaterThan(slowRequest!.requestId);
   });
 
-  it("an idle session is kept alive, and is closed with the client", async () => {
+  it("the session of a lease's holder is kept alive, and is closed with the client", async () => {
     const { leader, state, connect } = await fakeCluster();
     const client = await connect({ sessionTtlMs: 100 });
-    await client.put("k", "0");
+    await client.lease({ ttlSeconds: 60 });
     await until("it is kept alive", () => leader.requests.some(({ op }) => op === Op.sessionKeepAlive));
     expect(state.sessions.size).to.equal(1);
     await client.close();

@@ -29,6 +29,7 @@ export const DEAF: Requester & TopologyListener = {
   leaderChanged() {},
   membersChanged() {},
   idle() {},
+  mayRest: () => false,
   down() {},
 };
 

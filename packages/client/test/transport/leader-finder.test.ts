@@ -66,6 +66,7 @@ function setUp(names: readonly string[], { relay = "" } = {}) {
     lost() {},
     gone() {},
     elected() {},
+    isIdle: () => true,
   };
   const latestDialTo = (name: string) => dialed.findLast(({ address }) => address === addressOf(name));
   const settings = toSettings({ endpoints: names.map(addressOf) });

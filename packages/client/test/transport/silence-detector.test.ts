@@ -9,11 +9,12 @@ describe("SilenceDetector", () => {
   const clock = stoppedClock();
 
   /** Returns a function that runs checks at the given times, with a timeout of 100 ms, and returns what they did. */
-  function watching(counters: Record<string, number> | null) {
+  function watching(counters: Record<string, number> | null, mayRest = () => false) {
     const stream = counters && new Socket();
     for (const name in counters) Object.defineProperty(stream, name, { get: () => counters[name] });
     const acts: string[] = [];
     const peer = {
+      mayRest,
       ping: () => acts.push(`ping ${clock.nowMs}`),
       gone: () => acts.push(`gone ${clock.nowMs}`),
     };
@@ -35,6 +36,16 @@ describe("SilenceDetector", () => {
       "ping 99",
       "gone 100",
     ]);
+  });
+
+  it("pings a resting peer late, and then gives it the usual time to answer (C36)", () => {
+    const times = Array.from({ length: 20 }, (_, at) => 25 * (at + 1));
+    expect(watching(null, () => true)(...times)).to.deep.equal(["ping 450", "ping 475", "gone 500"]);
+  });
+
+  it("pings at the first check after a rest, and lets no peer rest that owes a pong (C36)", () => {
+    const checkAt = watching(null, () => clock.nowMs !== 125);
+    expect(checkAt(25, 50, 75, 100, 125, 150, 175)).to.deep.equal(["ping 125", "ping 150", "gone 175"]);
   });
 
   it("does not blame the peer if a check is late by more than its period", () => {
