@@ -1,7 +1,9 @@
 import { WORKLOADS as REAL } from "@raftkv/jepsen-lite/run/workloads/all";
 import { appender } from "@raftkv/jepsen-lite/run/workloads/appender";
+import { increments } from "@raftkv/jepsen-lite/run/workloads/increment";
 import { lock } from "@raftkv/jepsen-lite/run/workloads/lock";
 import { queue } from "@raftkv/jepsen-lite/run/workloads/queue";
+import { pause } from "@raftkv/kit/sim";
 import { startDeadJobs } from "./dead-jobs.js";
 import { startHandlerRuns } from "./handler-runs.js";
 import { orderedJobs } from "./ordered-jobs.js";
@@ -22,7 +24,7 @@ import { consumer } from "./state/consumer.js";
 import { history } from "./state/history.js";
 import { mirror } from "./state/mirror.js";
 import { retention } from "./state/retention.js";
-import type { Workload } from "./workload.js";
+import type { Stage, Workload } from "./workload.js";
 
 /**
  * The workloads of jepsen-lite that test retries are given faults that cause retries. Some get further clients, whose
@@ -48,6 +50,21 @@ function together(...starts: readonly Workload["start"][]): Workload["start"] {
   };
 }
 
+const seldom = increments("idlers", ({ load, random }) =>
+  pause(random.magnitude(5_000, 240_000), { signal: load.signal }).catch(() => undefined),
+);
+
+/** Clients that idle for up to minutes increment beside steady ones, while nodes fail in silence (C36, F3). */
+const idlers: Workload = {
+  ...seldom,
+  faults: ["power-loss", "power-loss", "stall", "lost-replies"],
+  faultsMs: 240_000,
+  start: together(
+    (stage) => increments(seldom.name).start({ ...stage, pauseMs: 10_000 }),
+    ...Array.from({ length: 4 }, () => (stage: Stage) => seldom.start(stage)),
+  ),
+};
+
 /** A heavy workload needs more data than a short run has. */
 export const WORKLOADS: readonly Workload[] = [
   ...REAL.filter(({ isHeavy }) => isHeavy !== true).map((real) => ({ ...real, ...TUNING[real.name] })),
@@ -69,6 +86,7 @@ export const WORKLOADS: readonly Workload[] = [
   space,
   releases,
   orderedJobs,
+  idlers,
 ];
 
 /** A workload with a login starts first, and runs only beside workloads whose clients all get that from the load. */
