@@ -101,6 +101,8 @@ export class ClientConnection implements Requester, InboxOwner, ThrottledSocket,
   /** `turn` and `turnBytes` are the scheduler's bookkeeping (see `ThrottledSocket`). */
   turn = 0;
   turnBytes = 0;
+  /** See `MonitoredConnection`. Input, output and a pause each reset it. */
+  quietUntilMs = 0;
   readonly #host: ConnectionHost;
   readonly #webSocket: WebSocket;
   readonly #remote: string;
@@ -247,6 +249,7 @@ export class ClientConnection implements Requester, InboxOwner, ThrottledSocket,
     const host = this.#host;
     const webSocket = this.#webSocket;
     this.socket.on("data", (bytes: Buffer) => {
+      this.quietUntilMs = 0;
       host.scheduler.received(this, bytes.length);
       host.address.received(bytes.length);
     });
@@ -379,6 +382,7 @@ export class ClientConnection implements Requester, InboxOwner, ThrottledSocket,
     }
     const silence = this.#keepAlive.silence(nowMs, wasAsleep, silenceMs);
     if (silence !== null) this.drop(silence.why, silence.kind);
+    else if (this.unsentBytes + this.partialBytes === 0) this.quietUntilMs = this.#keepAlive.pingDueMs(silenceMs);
   }
 
   /** Destroys the connection without a close handshake, which the client would not read. */
@@ -394,11 +398,13 @@ export class ClientConnection implements Requester, InboxOwner, ThrottledSocket,
   }
 
   #pauseOrResume(): void {
+    this.quietUntilMs = 0;
     if (this.#isPaused) this.#webSocket.pause();
     else this.#webSocket.resume();
   }
 
   #wantTurnEnd(): void {
+    this.quietUntilMs = 0;
     if (this.#isTurnEndWanted) return;
     this.#isTurnEndWanted = true;
     this.#host.onReplies(this);
@@ -461,6 +467,7 @@ export class ClientConnection implements Requester, InboxOwner, ThrottledSocket,
   }
 
   #sendNow(frame: PackedFrame): void {
+    this.quietUntilMs = 0;
     this.#outbox.frame(frame);
     this.#write();
   }

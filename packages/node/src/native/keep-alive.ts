@@ -38,6 +38,11 @@ export class KeepAlive {
     return Math.max(0, this.#socket.bytesRead - this.#accountedBytes);
   }
 
+  /** Returns the time from which a client that stays silent is pinged. */
+  pingDueMs(silenceMs: number): number {
+    return this.#heardAtMs + silenceMs / 2;
+  }
+
   heardMessage(): void {
     this.#heardAtMs = performance.now();
     this.#accountedBytes = this.#socket.bytesRead;
@@ -93,7 +98,7 @@ export class KeepAlive {
     // If the frame has stopped arriving, the client should do just that.
     if (this.partialBytes > 0 && this.#socket.bytesRead > this.#checkedBytes) this.#webSocket.pong();
     this.#checkedBytes = this.#socket.bytesRead;
-    if (silentMs * 2 < silenceMs) return null;
+    if (nowMs < this.pingDueMs(silenceMs)) return null;
     // If the client is still receiving earlier data, it is alive and needs no ping. On a slow link, a ping would only
     // queue behind that data.
     if (this.#progress.hasMoved(this.#socket)) this.#heardAtMs = nowMs;

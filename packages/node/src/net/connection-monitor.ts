@@ -4,6 +4,8 @@ export interface MonitoredConnection {
   readonly unsentBytes: number;
   /** The bytes received of messages that are still incomplete. */
   readonly partialBytes: number;
+  /** Until this time the connection holds no bytes and needs no check. Any traffic ends that at once. */
+  readonly quietUntilMs?: number;
   /** The periodic liveness check. `wasAsleep` is true if this process was stalled since the last check. */
   look(nowMs: number, wasAsleep: boolean, silenceMs: number): void;
   /** Destroys the connection without a close handshake. */
@@ -65,7 +67,8 @@ export class ConnectionMonitor {
     // counts as stalled if this check is late by more than one interval plus a quarter of the allowed silence.
     const wasAsleep = nowMs - this.#checkedAtMs > 2 * everyMs + silenceMs / 4;
     this.#checkedAtMs = nowMs;
-    for (const connection of this.#connections) connection.look(nowMs, wasAsleep, silenceMs);
+    for (const connection of this.#connections)
+      if (wasAsleep || !isQuiet(connection, nowMs)) connection.look(nowMs, wasAsleep, silenceMs);
     this.#recountAndEnforce(nowMs);
   }
 
@@ -79,9 +82,10 @@ export class ConnectionMonitor {
     this.#recountedAtMs = nowMs;
     let unread = 0;
     let partial = 0;
-    for (const { partialBytes, unsentBytes } of this.#connections) {
-      unread += unsentBytes;
-      partial += partialBytes;
+    for (const connection of this.#connections) {
+      if (isQuiet(connection, nowMs)) continue;
+      unread += connection.unsentBytes;
+      partial += connection.partialBytes;
     }
     this.#unreadBytes = unread;
     this.#partialBytes = partial;
@@ -103,4 +107,9 @@ export class ConnectionMonitor {
       connection.drop(why);
     }
   }
+}
+
+/** Quiet connections are skipped, because reading their sockets' counters would be much of an idle node's work. */
+function isQuiet({ quietUntilMs }: MonitoredConnection, nowMs: number): boolean {
+  return quietUntilMs !== undefined && nowMs < quietUntilMs;
 }

@@ -58,6 +58,7 @@ function accepted() {
       kept: { account: () => account },
       lines: INERT,
       sent: ignore,
+      received: ignore,
       limits: { handshakeMs: 60_000, unreadBytes: 100 },
     },
     dispatcher: {
@@ -78,7 +79,7 @@ function accepted() {
     written.push(bytes);
     acts.push("write");
   };
-  const socket = { on: ignore, write, bytesRead: 0 };
+  const socket = Object.assign(new EventEmitter(), { write, bytesRead: 0 });
   const connection = new ClientConnection(
     webSocket as never,
     socket as never,
@@ -162,6 +163,28 @@ describe("ClientConnection", () => {
     expect(lookAt(1e9)).to.deep.equal(["pause", "pong"]);
     connection.hold(false);
     expect(lookAt(2e9)).to.deep.equal(["terminate"]);
+  });
+
+  it("needs no check until its ping is due, unless it has traffic, a pause or a part of a frame (C7)", () => {
+    const { connection, greet, socket } = accepted();
+    greet();
+    const look = () => connection.look(1_000, true, 400);
+    for (const stir of [
+      () => socket.emit("data", Buffer.of(0)),
+      () => connection.reportLeader(null),
+      () => connection.hold(false),
+      () => connection.send(encodeLeaderNotice(null)),
+    ]) {
+      look();
+      expect(connection.quietUntilMs).to.equal(1_200);
+      stir();
+      expect(connection.quietUntilMs).to.equal(0);
+    }
+    look();
+    connection.flush();
+    socket.bytesRead += 1;
+    look();
+    expect(connection.quietUntilMs).to.equal(0);
   });
 
   it("takes the login from a valid ticket in the hello", () => {
