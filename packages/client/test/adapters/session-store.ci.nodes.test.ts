@@ -158,6 +158,22 @@ describe("sessionStore", () => {
     }
   });
 
+  it("writes at a touch only if the session would otherwise end within its lifetime", async () => {
+    const store = newStore();
+    await store.set(sessionOf("alice", 9 * HOUR_MS));
+    const [key] = (await keys()) as [string];
+    async function isRenewed(): Promise<boolean> {
+      const before = await real.client.get(key);
+      const loaded = await store.load();
+      expect(loaded.cookie.maxAge).to.be.at.most(9 * HOUR_MS);
+      await store.touch(loaded);
+      return (await real.client.get(key))?.modRevision !== before?.modRevision;
+    }
+    expect(await isRenewed()).to.equal(false);
+    await real.client.touch(key, { ttlSeconds: 9 * 3_600 });
+    expect([await isRenewed(), await isRenewed()]).to.deep.equal([true, false]);
+  });
+
   it("stores a changed maxAge that arrives as a touch, without the request's older data", async () => {
     const store = newStore();
     await store.set(sessionOf("alice"));
