@@ -275,7 +275,9 @@ class Sessions {
 }
 
 function ttlFor(lifetimeMs: number): { readonly ttlSeconds: number } {
-  return { ttlSeconds: toTtlSeconds(lifetimeMs + Math.min(Math.floor(lifetimeMs * SPARE.share), SPARE.msMax)) };
+  return {
+    ttlSeconds: toTtlSeconds(lifetimeMs + Math.min(Math.floor(lifetimeMs * SPARE.share), SPARE.msMax)),
+  };
 }
 
 /** The generation comes first, where `compareAndSet` looks for it. */

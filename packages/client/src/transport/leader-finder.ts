@@ -207,7 +207,8 @@ export class LeaderFinder implements ConnectionPoolOwner {
   mayRest(connection: Connection): boolean {
     const leader = this.#leaderConnection();
     if (leader === null || leader.isRelayed || !leader.mayAsk || !this.#owner.isIdle()) return false;
-    const needsStandby = connection.isDirectTo(this.#pool.home) || this.#memberCount >= MEMBERS_TO_OUTLAST_TWO;
+    const needsStandby =
+      connection.isDirectTo(this.#pool.home) || this.#memberCount >= MEMBERS_TO_OUTLAST_TWO;
     if (connection !== leader && needsStandby) return false;
     if (this.#pool.firstOpen(({ isAwaited }) => isAwaited) !== null) return false;
     const standby = this.#pool.standby(leader);

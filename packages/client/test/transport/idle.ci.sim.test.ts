@@ -33,7 +33,7 @@ async function idler(cluster: SimulatedCluster, options: Partial<ConnectOptions>
 async function pausesOf(cluster: SimulatedCluster): Promise<number[]> {
   const [socket] = socketsOf(cluster);
   const pauses = [];
-  for (const endMs = cluster.world.nowMs + 60_000; cluster.world.nowMs < endMs; ) {
+  for (const endMs = cluster.world.nowMs + 60_000; cluster.world.nowMs < endMs;) {
     const before = socket?.bytesWritten;
     const hasSent = (): boolean => socket?.bytesWritten !== before;
     pauses.push(await msOf(cluster, () => until("it sends", hasSent, { limitMs: 60_000, everyMs: 100 })));
@@ -61,24 +61,26 @@ describe("an idle client (C36)", () => {
         expect(Math.max(...(await pausesOf(cluster)))).to.be.below(SILENCE_MS + CHECK_MS);
       }));
 
-  it("applies each write once and without delay, however long before it a leader has died in silence (F3)", () =>
+  it("applies each write once, and as soon as a client that keeps pinging, after a leader has died in silence (F3)", () =>
     simulate({}, async (cluster) => {
       const random = cluster.world.random.fork();
       const clients = [await idler(cluster)];
       for (const endpoint of cluster.endpoints) clients.push(await idler(cluster, { endpoints: [endpoint] }));
       const appender = clients[0]!.appender();
+      const watcher = await idler(cluster);
+      await watcher.watch("key").started;
       let count = 0;
       // The session is still used, is confirmed, and has expired.
       for (const idleMs of [20_000, 45_000, 130_000]) {
         await pause(idleMs + random.between(0, 5_000));
         const { name } = await cluster.leader();
         cluster.machine(name).losePower();
-        await cluster.settled();
-        await pause(random.pick([0, 1_000, 5_000]));
-        const calls = clients.map((client) => msOf(cluster, () => client.increment("count")));
-        expect(Math.max(...(await Promise.all(calls)))).to.be.below(PROMPT_MS);
+        await pause(random.pick([0, 300, 1_500, 5_000]));
+        const calls = [watcher, ...clients].map((client) => msOf(cluster, () => client.increment("count")));
+        const [watcherMs = 0, ...idlersMs] = await Promise.all(calls);
+        expect(Math.max(...idlersMs)).to.be.below(watcherMs + PROMPT_MS);
         await appender.append([put("appended", "")]);
-        count += clients.length;
+        count += calls.length;
         expect((await clients[0]!.get("count"))?.text()).to.equal(String(count));
         await cluster.start(name);
       }

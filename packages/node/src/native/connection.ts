@@ -382,7 +382,8 @@ export class ClientConnection implements Requester, InboxOwner, ThrottledSocket,
     }
     const silence = this.#keepAlive.silence(nowMs, wasAsleep, silenceMs);
     if (silence !== null) this.drop(silence.why, silence.kind);
-    else if (this.unsentBytes + this.partialBytes === 0) this.quietUntilMs = this.#keepAlive.pingDueMs(silenceMs);
+    else if (this.unsentBytes + this.partialBytes === 0)
+      this.quietUntilMs = this.#keepAlive.pingDueMs(silenceMs);
   }
 
   /** Destroys the connection without a close handshake, which the client would not read. */

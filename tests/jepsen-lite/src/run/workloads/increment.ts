@@ -14,11 +14,13 @@ export const increments = (name: string, idle?: (stage: Stage) => Promise<unknow
   about: "client.increment of shared counters: each counts once, and each total is told once",
   async start(stage) {
     const clients = [await stage.load.client(), await stage.load.client()];
-    for (let at = 0; at < PROCESSES; at += 1) process(name, stage, clients[at % clients.length] as Client, idle);
+    for (let at = 0; at < PROCESSES; at += 1)
+      process(name, stage, clients[at % clients.length] as Client, idle);
   },
   async finish({ load }, client) {
     const own = load.newProcess();
-    for (const key of keysOf(name)) await load.insist(name, own, { op: "total", key }, () => total(client, key));
+    for (const key of keysOf(name))
+      await load.insist(name, own, { op: "total", key }, () => total(client, key));
   },
   judge: (history) => counter.judge(history),
 });
@@ -29,7 +31,12 @@ async function total(client: Client, key: string): Promise<{ total: number }> {
   return { total: Number((await client.get(key))?.text() ?? 0) };
 }
 
-function process(name: string, stage: Stage, client: Client, idle?: (stage: Stage) => Promise<unknown>): void {
+function process(
+  name: string,
+  stage: Stage,
+  client: Client,
+  idle?: (stage: Stage) => Promise<unknown>,
+): void {
   const { load, pauseMs } = stage;
   const random = stage.random.fork();
   const own = load.newProcess();
