@@ -147,6 +147,8 @@ describe("the leases and the session of a client whose process stands still", ()
         timeoutMs: 1_000,
       });
       await (op === "leaseKeepAlive" ? client.lease(TTL) : client.put("k", "v"));
+      // An idle client would let its session lapse (C36).
+      await client.watch("other").started;
       // A keep-alive that is still queued then has passed its deadline, and is never sent.
       const blocked = delay(1_050).then(() => (clock.nowMs += 5_000));
       clock.standStill(1_100);
