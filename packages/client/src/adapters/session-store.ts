@@ -149,7 +149,9 @@ class Sessions {
     const key = this.#keyOf(id);
     const origin = this.#originOf(session, key);
     const lifetimeMs = this.#lifetimeMsOf(session);
-    const write = put(key, this.#encodeAnyway(session), ttlFor(lifetimeMs));
+    // @fastify/session never touches a session, so it has no use for spare time.
+    const ttl = METADATA in session ? { ttlSeconds: toTtlSeconds(lifetimeMs) } : ttlFor(lifetimeMs);
+    const write = put(key, this.#encodeAnyway(session), ttl);
     const { results } = await this.#client
       .txn<string>()
       .if(...(origin === null ? [] : [compare(key).createRevision.equals(origin.createRevision)]))
@@ -183,7 +185,7 @@ class Sessions {
    */
   async compareAndSet(id: string, generation: string, session: SessionData): Promise<void> {
     const key = this.#keyOf(id);
-    const write = put(key, encode(session), ttlFor(this.#lifetimeMsOf(session)));
+    const write = put(key, encode(session), { ttlSeconds: toTtlSeconds(this.#lifetimeMsOf(session)) });
     const jsonPrefix = `{"${METADATA}":{"generation":${JSON.stringify(generation)}`;
     let conditions = [
       compare(key).value.greaterThan(jsonPrefix),
