@@ -62,8 +62,10 @@ export class Channel {
     };
     const names = first === null ? new NameBook() : first.#names;
     const dial: Dial = (target, topology) => new Connection(target, settings, topology, requester, names);
-    // A second channel carries the renewals of the first one's leases.
-    const isIdle = (): boolean => first === null && watches.isEmpty && this.leases.isEmpty;
+    // A second channel carries the renewals of the first one's leases. Without a session, a write into a dead
+    // connection could not be sent again.
+    const isIdle = (): boolean =>
+      first === null && settings.sessions && watches.isEmpty && this.leases.isEmpty;
     // The finder reports here when nodes come and go, so that requests and watches move to another node.
     const owner: LeaderFinderOwner = {
       isIdle,

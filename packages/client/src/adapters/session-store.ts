@@ -137,7 +137,8 @@ class Sessions {
       return (await deletion.commit()).succeeded ? null : this.get(id);
     }
     const session = decode(kv);
-    const [{ cookie }, lifetimeMs] = [session, this.#lifetimeMsOf(session)];
+    const { cookie } = session;
+    const lifetimeMs = this.#lifetimeMsOf(session);
     // A touch renews only the key's TTL, so the stored date may be out of date.
     if (cookie?.expires && typeof cookie.originalMaxAge === "number" && ttl.remainingMs !== null)
       cookie.expires = new Date(Date.now() + Math.min(ttl.remainingMs, lifetimeMs)).toISOString();
@@ -221,7 +222,9 @@ class Sessions {
       });
       return;
     }
-    if (origin !== null && origin.lastsUntilMs > performance.now() + lifetimeMs) return;
+    // A key that outlasts a renewal stems from a longer lifetime, such as an earlier `ttlSeconds`, and is cut short.
+    const leftMs = (origin?.lastsUntilMs ?? 0) - performance.now();
+    if (leftMs > lifetimeMs && leftMs <= 1_000 * ttlFor(lifetimeMs).ttlSeconds + DRIFT_MS_MAX) return;
     // Without an origin, revision 0 matches nothing, so this call only fetches the current version.
     const newerVersion = await this.#renew(key, origin?.modRevision ?? 0, lifetimeMs);
     if (newerVersion === null || (origin !== null && newerVersion.createRevision !== origin.createRevision))

@@ -1,4 +1,4 @@
-// Lists one level of keys. The cost grows with the entries found, because the rest of each folder is skipped.
+// Lists one level of keys. The cost grows with the entries found, because the rest of a large folder is skipped.
 import { prefixRange, singleKey } from "@raftkv/base";
 import { toBytes } from "../base/bytes.js";
 import type { Bytes } from "../base/bytes.js";
@@ -15,7 +15,7 @@ import type { RangeReader } from "./range-query.js";
 const SLASH = 0x2f;
 /** A page has this many keys for each entry that the last one gave, so it stays small among large folders. */
 const PAGE_KEYS = { perEntry: 16, max: 4_096 };
-/** Folders of up to `keys` keys are read through, in pages that are small enough not to hold up other requests. */
+/** Folders of fewer than `keys` keys are read through, in pages that are small enough not to hold up other requests. */
 const SMALL_FOLDER = { keys: 128, pageKeysMax: 1_024 };
 /** A page that stays within one folder does not show whether a larger one would pay, so some pages try that. */
 const TRIAL = { firstPage: 3, everyPages: 17 };

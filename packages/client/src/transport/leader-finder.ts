@@ -25,8 +25,8 @@ import { giveUpAfter } from "../base/give-up.js";
 const HELPER_MS = 250;
 /** The backoff for a node that cannot serve right now, unless it specifies a delay itself. */
 const NODE_BACKOFF_MS = { first: 20, last: 400 };
-/** A cluster with this many members can lose the leader and the standby together, and still elect a leader. */
-const MEMBERS_TO_OUTLAST_TWO = 5;
+/** This many members can lose the leader and the standby together and still elect a leader, if the standby is a learner. */
+const MEMBERS_TO_OUTLAST_TWO = 4;
 
 /**
  * Determines which nodes can serve a request. "write" needs the leader, "linearizable" needs a node that can reach the

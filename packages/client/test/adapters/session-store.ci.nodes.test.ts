@@ -172,6 +172,8 @@ describe("sessionStore", () => {
     expect(await isRenewed()).to.equal(false);
     await real.client.touch(key, { ttlSeconds: 9 * 3_600 });
     expect([await isRenewed(), await isRenewed()]).to.deep.equal([true, false]);
+    await real.client.touch(key, { ttlSeconds: 90 * 3_600 });
+    expect(await isRenewed(), "a longer lifetime from before").to.equal(true);
   });
 
   it("stores a changed maxAge that arrives as a touch, without the request's older data", async () => {

@@ -136,9 +136,18 @@ describe("an idle client (C36)", () => {
       expect(await msOf(cluster, () => client.increment("count"))).to.be.below(PROMPT_MS);
     }));
 
+  it("without sessions, notices by itself that all nodes have lost power", () =>
+    simulate({}, async (cluster, leader) => {
+      const client = await idler(cluster, { sessions: false });
+      const names = [leader.name, ...cluster.others(leader.name)];
+      for (const name of names) cluster.machine(name).losePower();
+      await Promise.all([...names.map((name) => cluster.start(name)), pause(2 * SILENCE_MS)]);
+      expect(await client.increment("count")).to.include({ value: 1 });
+    }));
+
   it("notices by itself that its only node has lost power", () =>
     simulate({ nodes: 1 }, async (cluster, { name }) => {
-      const client = await idler(cluster, { sessions: false });
+      const client = await idler(cluster);
       cluster.machine(name).losePower();
       await Promise.all([cluster.start(name), pause(2 * SILENCE_MS)]);
       expect(await client.increment("count")).to.include({ value: 1 });

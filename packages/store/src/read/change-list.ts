@@ -162,7 +162,9 @@ class WholeRevisions {
   pause(): Promise<void> | null {
     const visited = this.#changes.length + this.#skipped;
     if (this.#limit.isForScan !== true) return visited % CHANGES_PER_TURN === 0 ? nextTurn() : null;
-    return visited % ITERATED_PER_TURN === 1 && !isTimeLeft() ? scanTurn(this.#limit.isForEntry === true) : null;
+    return visited % ITERATED_PER_TURN === 1 && !isTimeLeft()
+      ? scanTurn(this.#limit.isForEntry === true)
+      : null;
   }
 
   /** Decodes the header of the change that `add` gets next. @throws {StoreCorruptError} it is malformed. */

@@ -161,9 +161,9 @@ export const ON_PROCESSES: readonly Control[] = [
     patches: [
       {
         file: "packages/client/src/watch/watch-feed.ts",
-        original: "if (this.nextRevision === 0)",
+        original: "registered(revision: number): number {",
         replacement:
-          "if (this.wasPlaced) this.nextRevision = Math.max(this.nextRevision, revision + 1);\n        this.wasPlaced = true;\n        if (this.nextRevision === 0)",
+          "registered(revision: number): number {\n    if (this.wasPlaced) this.nextRevision = Math.max(this.nextRevision, revision + 1);\n    this.wasPlaced = true;",
       },
     ],
     trial: jepsen({
