@@ -82,17 +82,20 @@ describeInBrowser("the console's changes", () => {
       await see(page, "theirs");
       await press(page, "Edit");
       await valueField(page).fill("mine");
-      expect(await loseReply(page, "Save", overwrite)).to.match(/^Not known/);
+      expect(await loseReply(page, "Save", () => client.put("k", "again"))).to.match(/^Not known/);
       await see(page, "Somebody has changed this key");
       expect(await valueField(page).inputValue()).to.equal("mine");
+      await press(page, "Continue with my text");
+      expect(await loseReply(page, "Save", overwrite), "as the history shows").to.match(/^Saved/);
     });
 
-    it("takes neither a missing key nor somebody else's for proof of what became of a new one @long", async () => {
+    it("finds a new key that has gone again, and takes nobody else's for it @long", async () => {
       const { client, page } = await open("#/keys?prefix=k&new=1");
       await page.getByLabel("Time to live").fill("60");
       const comeAndGo = (deliver: () => Promise<unknown>) => deliver().then(() => client.delete("k"));
-      expect(await loseReply(page, "Create", comeAndGo)).to.match(/^Not known/);
       expect(await loseReply(page, "Create", () => client.put("k", ""))).to.match(/^Not known/);
+      await client.delete("k");
+      expect(await loseReply(page, "Create", comeAndGo)).to.match(/^Saved/);
     });
 
     it("finds a job that was added once, although it has run since @long", async () => {
@@ -188,6 +191,21 @@ describeInBrowser("the console's changes", () => {
     expect(await page.evaluate("navigator.clipboard.readText()"), "a copy").to.equal("x\r\ny\r\n");
     await press(page, "Save");
     await stored("k", "x\r\ny\r\n");
+  });
+
+  it("keeps the line ends of a paste over a single line, also mixed ones @long", async () => {
+    const { page, stored } = await open("#/keys?key=k", (client) => client.put("k", "one line"));
+    for (const pasted of ["one\rmore", "p\r\nq"]) {
+      await press(page, "Edit");
+      await valueField(page).press("Control+A");
+      await paste(page, pasted);
+      if (pasted.includes("\n")) await press(page, "Save");
+      else {
+        expect(await valueField(page).inputValue()).to.contain("0d");
+        await press(page, "Discard");
+      }
+    }
+    await stored("k", "p\r\nq");
   });
 
   it("edits a value with mixed line ends as bytes, until the user chooses one kind @long", async () => {

@@ -135,6 +135,8 @@ describeInBrowser("the reach of the console's buttons", () => {
       await page.getByRole("link", { name: link, exact: true }).click();
       await expectInView(page.getByRole("heading", { name: heading }));
     };
+    await opens("9", "long/9");
+    await expectInView(page.getByRole("link", { name: "8", exact: true }));
     await opens("last", "long/last");
     await opens("Version 1", "At revision");
     await page.goto(urlOf(cluster, "#/streams?name=long"));

@@ -16,7 +16,7 @@ export interface Draft {
   /** The value in hex, or as a text field holds it: with LF for every line end. */
   readonly text: string;
   readonly isHex: boolean;
-  /** What each LF is stored as. It is null for an empty value, until the user chooses or pastes. */
+  /** What each LF is stored as. It is null without a line end, until the user chooses or pastes over all. */
   readonly lineEnd: string | null;
   /** The name and time to live of a new key, as typed. Until a name is typed, the open folder is proposed. */
   readonly key: string | null;
@@ -70,5 +70,5 @@ export function asText(value: string): Pick<Draft, "text" | "isHex" | "lineEnd">
   const text = value.includes("\0") ? null : toText(value);
   const lineEnd = value.includes("\r") ? "\r\n" : "\n";
   if (text === null || text.replace(LINE_END, lineEnd) !== text) return null;
-  return { text: text.replace(LINE_END, "\n"), isHex: false, lineEnd: value === "" ? null : lineEnd };
+  return { text: text.replace(LINE_END, "\n"), isHex: false, lineEnd: value.includes("\n") ? lineEnd : null };
 }

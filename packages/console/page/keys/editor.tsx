@@ -62,9 +62,13 @@ function ValueField({ draft, name }: { name: string; draft: Draft }) {
     setDraft(name, { ...(drafts.get().get(name) ?? draft), ...changed });
   const choose = (chosen: string): void =>
     update({ ...(isHex && textOf(draft, chosen)), lineEnd: chosen, isTouched: true });
-  const adoptLineEnd = ({ clipboardData }: ClipboardEvent): void => {
-    const [first] = clipboardData?.getData("text/plain").match(/\r?\n/) ?? [];
-    if (text === "" && lineEnd === null && first !== undefined && !isSaving) update({ lineEnd: first });
+  const adoptLineEnd = (event: ClipboardEvent): void => {
+    const { selectionEnd, selectionStart } = event.target as HTMLTextAreaElement;
+    if (lineEnd !== null || isHex || isSaving || selectionEnd - selectionStart < text.length) return;
+    const pasted = fromText(event.clipboardData?.getData("text/plain") ?? "");
+    const content = asText(pasted);
+    if (content === null) event.preventDefault();
+    update(content ? { lineEnd: content.lineEnd } : { text: toHex(pasted), isHex: true, isTouched: true });
   };
   // A text field would give only LF to the clipboard.
   const copy = (event: ClipboardEvent): void => {

@@ -98,9 +98,12 @@ export async function lookAtPut(
   isOurs: (entry: { value: string | null; expires: boolean } | null) => boolean,
 ): Promise<Finding> {
   const { entry } = await call("get", { key, revision: 0, known: 0 });
-  if (entry !== null) return entry.modRevision > since && (isOurs(entry) || CHANGED_SINCE);
-  // The key may have come and gone, which only the history shows.
+  if (entry !== null && (entry.modRevision <= since || isOurs(entry))) return entry.modRevision > since;
+  // Another write may have followed ours, or the key may have come and gone, which only the history shows.
   const { floor, rows } = await call("versions", { key, revision: 0 });
+  const later = rows.filter(({ modRevision }) => modRevision > Math.max(since, floor - 1));
+  for (const { modRevision: revision } of later)
+    if (isOurs((await call("get", { key, revision, known: 0 })).entry)) return true;
   if (rows[0] === undefined) return floor > since && "The key is missing, and its history is compacted.";
-  return rows[0].modRevision > since && (isOurs(null) || CHANGED_SINCE);
+  return rows[0].modRevision > since && CHANGED_SINCE;
 }

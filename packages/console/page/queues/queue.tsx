@@ -76,12 +76,12 @@ function Overview({ mayWrite, queue, status }: PartProps<Loaded<Status>>) {
   const { data } = status;
   const isPaused = data?.paused === true;
   const key = fromText(data?.places.paused ?? "");
+  const seen = data?.revision ?? 0;
   const toggle = () =>
     change(
       `the ${isPaused ? "end of the pause" : "pause"} of ${queue.name}`,
       () => call("setPause", { ...queue, isPaused: isPaused ? 0 : 1 }),
-      (since) =>
-        isPaused ? lookAtDeletion(key, data?.revision ?? 0) : lookAtPut(key, since, (now) => now !== null),
+      () => (isPaused ? lookAtDeletion(key, seen) : lookAtPut(key, seen, (now) => now !== null)),
     );
   const title = (
     <Crumbs list="Queues">
