@@ -92,9 +92,9 @@ describeInBrowser("the console's changes", () => {
     it("finds a new key that has gone again, and takes nobody else's for it @long", async () => {
       const { client, page } = await open("#/keys?prefix=k&new=1");
       await page.getByLabel("Time to live").fill("60");
-      const comeAndGo = (deliver: () => Promise<unknown>) => deliver().then(() => client.delete("k"));
+      const comeAndGo = (deliver: () => Promise<unknown>) => deliver().then(() => client.delete("k2"));
       expect(await loseReply(page, "Create", () => client.put("k", ""))).to.match(/^Not known/);
-      await client.delete("k");
+      await page.getByLabel("Key", { exact: true }).fill("k2");
       expect(await loseReply(page, "Create", comeAndGo)).to.match(/^Saved/);
     });
 

@@ -72,10 +72,12 @@ describeInBrowser("the reach of the console's buttons", () => {
     await client.put("shop/setting", "");
     const queue = client.namespace("shop/").queue("mail");
     await queue.add(1);
-    const page = await open("#/keys?prefix=shop/");
-    await press(page, "Delete all…");
-    await page.getByRole("button", { name: /^Delete \d+ keys?$/ }).click();
-    await see(page, "queue mail has keys here");
+    for (const prefix of ["shop/", "shop/queues/mail/v1/due/"]) {
+      const page = await open(`#/keys?prefix=${prefix}`);
+      await press(page, "Delete all…");
+      await page.getByRole("button", { name: /^Delete \d+ keys?$/ }).click();
+      await see(page, "queue has keys here");
+    }
     expect([(await queue.counts()).waiting, (await client.get("shop/setting"))?.text()]).to.deep.equal([
       1,
       "",

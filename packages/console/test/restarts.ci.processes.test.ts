@@ -31,6 +31,8 @@ interface Change {
   readonly says?: { readonly made?: RegExp; readonly notMade?: RegExp };
 }
 
+const GONE = { made: /no longer in the queue/ };
+
 /** Gives the folder the key `k`, with the versions "first" and "second". */
 async function ofKey({ client, name }: Scene, wanted: string | undefined) {
   for (const value of ["first", "second"]) await client.put(`${name}/k`, value);
@@ -119,24 +121,28 @@ const KINDS: Readonly<Record<string, (scene: Scene) => Promise<Change>>> = {
     begin: through("Remove…"),
     verb: "Remove it",
     call: "changeJob",
+    says: GONE,
   }),
   retryAll: async (scene) => ({
     ...(await ofJob(scene, "dead")),
     begin: through("Retry all…"),
     verb: "Retry all",
     call: "changeJobs",
+    says: { made: /None of these jobs is still dead/ },
   }),
   skip: async (scene) => ({
     ...(await ofJob(scene, "dead", true)),
     begin: through("Skip…"),
     verb: "Skip it",
     call: "dropItems",
+    says: GONE,
   }),
   removeItems: async (scene) => ({
     ...(await ofJob(scene, "dead", true)),
     begin: through("Remove…"),
     verb: "Remove them",
     call: "dropItems",
+    says: GONE,
   }),
   add: async ({ client, name }) => ({
     view: `#/queues?name=${name}`,

@@ -101,9 +101,11 @@ export async function lookAtPut(
   if (entry !== null && (entry.modRevision <= since || isOurs(entry))) return entry.modRevision > since;
   // Another write may have followed ours, or the key may have come and gone, which only the history shows.
   const { floor, rows } = await call("versions", { key, revision: 0 });
-  const later = rows.filter(({ modRevision }) => modRevision > Math.max(since, floor - 1));
-  for (const { modRevision: revision } of later)
-    if (isOurs((await call("get", { key, revision, known: 0 })).entry)) return true;
-  if (rows[0] === undefined) return floor > since && "The key is missing, and its history is compacted.";
-  return rows[0].modRevision > since && CHANGED_SINCE;
+  // A put that compares the key can only be its first change.
+  const first = rows.findLast(({ modRevision }) => modRevision > since);
+  if (first === undefined)
+    return rows.length === 0 && floor > since && "The key is missing, and its history is compacted.";
+  const made =
+    floor > since ? null : (await call("get", { key, revision: first.modRevision, known: 0 })).entry;
+  return isOurs(made) || CHANGED_SINCE;
 }

@@ -9,7 +9,7 @@ import { counted, msOf, number } from "../parts/format.js";
 import { Confirm } from "../parts/notices.js";
 import { go } from "../parts/route.js";
 import { Text } from "../parts/text.js";
-import { currentTicket } from "../parts/ticket.js";
+import { useSession } from "../parts/session.js";
 import { countOf } from "./states.js";
 import type { QueueAddress, State, Status } from "./states.js";
 
@@ -29,9 +29,6 @@ export function changeJob(queue: QueueAddress, seen: Job, action: Action): Promi
   return change(`the ${VERBS[action].noun} of the job ${id}`, send, () => lookAtJob(queue, seen, action));
 }
 
-/** A job in such a state does not run by itself. */
-const isFinished = (state: string): boolean => state === "dead" || state === "done";
-
 async function lookAtJob(queue: QueueAddress, seen: Job, action: Action): Promise<Finding> {
   try {
     const { job: now, nowMs } = await call("job", { ...queue, id: seen.id });
@@ -44,8 +41,8 @@ async function lookAtJob(queue: QueueAddress, seen: Job, action: Action): Promis
     return !isSame && (isStarted || `It is ${now.state} now, and has changed since you saw it.`);
   } catch (error) {
     if ((error as CallError).code !== "JOB_NOT_FOUND") throw error;
-    const isRemoved = action === "remove" && isFinished(seen.state);
-    return isRemoved || "It is no longer in the queue: it was removed, or has run.";
+    // A dead job may have been retried, but nothing runs a finished one again.
+    return seen.state === "done" || "It is no longer in the queue: it was removed, or has run.";
   }
 }
 
@@ -80,7 +77,7 @@ export function ChangeAll({ action, queue, state, status }: ChangeAllProps) {
       left += jobs.filter(({ changedAt }) => (changedAt ?? 0) <= seen.revision).length;
       if (left > status[state]) break;
     }
-    if (left === 0 && isFinished(state)) return true;
+    if (left === 0 && state === "done") return true;
     // An equal count proves nothing if it was cut, or if other jobs may have begun to wait without being written.
     if (left === status[state] && !status.cut.includes(state) && state !== "waiting") return false;
     return `${left === 0 ? "None" : `At least ${number(left)}`} of these jobs ${left > 1 ? "are" : "is"} still ${state}.`;
@@ -141,18 +138,19 @@ export function RemoveJob({ isSkip, job, queue }: { queue: QueueAddress; job: Jo
 }
 
 /** The form shows again what was sent but not saved, because its dialog may be closed after a lost reply. */
-const unsaved = new Map<string, Record<"data" | "priority" | "delay", string>>();
+const unsaved = new Map<string, Record<"id" | "data" | "priority" | "delay", string>>();
 
 /** With `like`, the form begins as a copy of that job, and leads on to the new one. */
 export function AddJob({ like, queue, status }: { queue: QueueAddress; status: Status; like?: Job }) {
   const data = toLossyText(like?.data?.bytes ?? "");
-  const place = JSON.stringify([currentTicket(), queue, like?.id]);
+  const place = JSON.stringify([useSession().user, queue, like?.id]);
+  // Dead and done jobs are listed by their ids.
+  const fresh = { id: `console-${Date.now()}-${randomNumber().toString(36)}`, data, delay: "0" };
   const [draft, setDraft] = useState(
-    unsaved.get(place) ?? { data, priority: like?.priority ?? "normal", delay: "0" },
+    unsaved.get(place) ?? { ...fresh, priority: like?.priority ?? "normal" },
   );
   const [isSending, setSending] = useState(false);
-  // Dead and done jobs are listed by their ids.
-  const [id] = useState(`console-${Date.now()}-${randomNumber().toString(36)}`);
+  const { id } = draft;
   const field = (name: keyof typeof draft) => ({
     value: draft[name],
     [name === "priority" ? "disabled" : "readOnly"]: isSending,
@@ -167,7 +165,11 @@ export function AddJob({ like, queue, status }: { queue: QueueAddress; status: S
     const look = (since: number) => lookAtPut(fromText(status.places.jobs) + id, since, () => true);
     unsaved.set(place, draft);
     setSending(true);
-    const send = () => call("addJob", { ...queue, ...job });
+    const send = () =>
+      call("addJob", { ...queue, ...job }).catch((error: CallError) => {
+        if (error.code === "CONFLICT") unsaved.delete(place);
+        throw error;
+      });
     const isSaved = await change(`the new job ${id}`, send, look).finally(() => setSending(false));
     if (isSaved) unsaved.delete(place);
     return isSaved;

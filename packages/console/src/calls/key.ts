@@ -1,6 +1,6 @@
 import { TTL_MS_MAX, chunkRange, keyTimeToLiveRequest, shownLease } from "@raftkv/protocol";
 import { prefixRange, singleKey } from "@raftkv/base";
-import { queueOfTimeStream } from "@raftkv/client/internal";
+import { NAMESPACED_QUEUE, queueOfTimeStream } from "@raftkv/client/internal";
 import type { Compare, KeyRange, KeyTimeToLiveReply, TxnOp } from "@raftkv/protocol";
 import { byteString, defineCall } from "../call.js";
 import { Refusal } from "../replies.js";
@@ -10,6 +10,8 @@ import { stampOf } from "./past.js";
 const VERSIONS_PAGE = 20;
 const PREVIEW_BYTES = 120;
 const LEADER_TIMEOUT_MS = 1_000;
+const HAS_QUEUE =
+  "a queue has keys here, so nothing was deleted: remove jobs under Queues, and other keys by key or folder";
 
 /** Reads a key at a revision, or now if that is 0. The value is left out if its modRevision equals `known`. */
 const get = defineCall({
@@ -100,12 +102,8 @@ const removePrefix = defineCall({
       machine.streams.list({ prefix, after: null, limit: Infinity }),
     );
     // A queue's keys have no undo, and a part of them is of no use without the rest (F15, C35).
-    const [queue] = streams.flatMap(({ name }) => queueOfTimeStream(byteString(name)) ?? []);
-    if (queue !== undefined)
-      throw new Refusal(
-        "RESERVED_KEY",
-        `the queue ${Buffer.from(queue.name, "latin1").toString()} has keys here, so nothing was deleted: delete the other folders one by one, and its jobs under Queues`,
-      );
+    const hasQueue = streams.some(({ name }) => queueOfTimeStream(byteString(name)) !== null);
+    if (hasQueue || NAMESPACED_QUEUE.test(byteString(prefix))) throw new Refusal("RESERVED_KEY", HAS_QUEUE);
     // The page neither lists nor counts the records of streams, so only the stretches between them are deleted.
     const records = streams.map(({ name }) => chunkRange(name));
     const stretches = [whole.start, ...records.map(({ end }) => end as Uint8Array)].map((start, at) => ({
