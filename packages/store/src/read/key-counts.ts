@@ -10,7 +10,8 @@ const BOUNDS_BYTES_MAX = 2_048;
 const KEYS_MIN = tunable(512, [1]);
 /** A correction gives up beyond one change for this many keys, as a change costs more than counting a key. */
 const KEYS_PER_CHANGE = tunable(16, [1 / 64]);
-const LIST = { maxChanges: tunable(4_096, [4]), maxBytes: 1024 * 1024, isForScan: true };
+/** The bytes are limited too, because large values of other keys have to be read and verified. */
+const LIST = { maxChanges: tunable(4_096, [4]), bytesPerChange: 128 };
 
 interface KeptCount {
   readonly start: string;
@@ -85,11 +86,12 @@ export class KeyCounts {
     return source.pins.during(floor, async () => {
       let added = 0;
       const maxChanges = Math.min(LIST.maxChanges, kept.count / KEYS_PER_CHANGE);
+      const maxBytes = maxChanges * LIST.bytesPerChange;
       // A list also ends where its source does, which takes one more.
       let listsLeft = 1 + Math.ceil(kept.count / KEYS_PER_CHANGE / LIST.maxChanges);
       for (let from = floor + 1; from <= last;) {
         if (listsLeft-- === 0) return null;
-        const list = await listChanges(source, from, last, { ...LIST, maxChanges, range });
+        const list = await listChanges(source, from, last, { maxChanges, maxBytes, range, isForScan: true });
         if (list.nextRevision === from) return null;
         // A key's first version creates it, and the version of a deletion is 0.
         for (const { version } of list.changes) added += version === 1 ? 1 : version === 0 ? -1 : 0;

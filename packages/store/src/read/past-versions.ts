@@ -8,6 +8,8 @@ import { listChanges } from "./change-list.js";
 
 /** A walk with fewer lookups than this gains too little from a list. */
 const LONG_WALK = tunable(3, [1]);
+/** Listing a larger value costs as much as looking it up. */
+const VALUE_BYTES_MAX = 2_048;
 /** The first list is read after long walks with this many lookups. The number doubles for each further list. */
 const FIRST_LOOKUPS = tunable(24, [1]);
 const LOOKUPS_MAX = 4_096;
@@ -62,7 +64,10 @@ export class PastVersions {
       lookups += 1;
       nextChange = modRevision;
     });
-    if (lookups >= LONG_WALK) {
+    if (
+      lookups >= LONG_WALK &&
+      (version === null || version.valueEnd - version.valueStart <= VALUE_BYTES_MAX)
+    ) {
       this.#walks.count += 1;
       this.#walks.lookups += lookups;
       this.#walks.distances += nextChange - this.#revision;

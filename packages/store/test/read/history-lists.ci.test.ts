@@ -188,6 +188,20 @@ describe("Kept counts (S25)", () => {
     expect(await count(100, { skips: { left: Infinity } })).to.deep.equal([KEYS - 99, KEYS - 100]);
     await store.close();
   });
+
+  it("are not corrected through large values, which take longer to read than the keys", async () => {
+    const { counts, disk } = countingDisk();
+    const store = await openWithGroup(join(await makeDirectory(), "1"), {}, disk);
+    const log = [FILL, ...Array.from({ length: 40 }, () => put(KEYS, "v".repeat(200_000)))];
+    const query = { range: { start: keyOf(0), end: keyOf(KEYS) }, countOnly: true };
+    for (const index of [1, log.length]) {
+      await applyTo(store, log, index);
+      await store.checkpoint(durableNow);
+      counts.scanned = 0;
+      expect([(await store.range(query)).count, counts.scanned]).to.deep.equal([KEYS, KEYS]);
+    }
+    await store.close();
+  });
 });
 
 describe("A range at a past revision", () => {
