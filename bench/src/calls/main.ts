@@ -23,8 +23,8 @@ import { etcdStore, raftkvStore } from "./stores.js";
 import { takeTurn } from "./turn.js";
 
 const PACKAGES = ["etcd3@1.1.2", "ioredis@5.8.2", "connect-redis@7.1.1", "express-session@1.18.2"];
-/** The idle clients are measured for this long, after waiting as long. */
-const FULL = { seconds: 1.2, idleClients: 1_000, idleSeconds: 15 };
+/** The idle clients are measured over two of their pings, after waiting half as long. */
+const FULL = { seconds: 1.2, idleClients: 1_000, idleSeconds: 24 };
 const QUICK = { seconds: 0.1, idleClients: 10, idleSeconds: 1 };
 
 const ABOUT = `Times single calls from a Node.js program. raftkv and etcd take turns, each with three fresh nodes, and the session's peer is
@@ -83,7 +83,11 @@ async function main(options: Values<typeof OPTIONS>, signal: AbortSignal): Promi
           withFolder(directory, (folder) => {
             const peerSession = hasRedis ? () => redisSession(require, folder, sizes.seconds) : null;
             return takeTurn({
-              ...{ folder, only, running, signal, sizes },
+              folder,
+              only,
+              running,
+              signal,
+              sizes,
               openStore: () =>
                 build === null ? etcdStore(require, running, signal) : raftkvStore(build, running, signal),
               session:

@@ -86,7 +86,7 @@ export async function takeTurn(turn: Turn): Promise<CallFigures> {
     };
     await replays("");
     const putAndCount = (): Promise<void> =>
-      client.put("other", valueOf()).then(() => demand(client.count("keys/"), keys));
+      client.put(`keys/${padded(0)}`, valueOf()).then(() => demand(client.count("keys/"), keys));
     await measure("count", () => meanMs(putAndCount, seconds));
     await measure(
       "save",
@@ -137,7 +137,7 @@ async function idleMs(store: CallStore, { running, signal, sizes }: Turn): Promi
   const clients: Connection[] = [];
   try {
     await inParallel(sizes.idleClients, 16, async () => clients.push(await connectAndPut(store)));
-    await delay(1_000 * sizes.idleSeconds, undefined, { signal });
+    await delay(500 * sizes.idleSeconds, undefined, { signal });
     const before = cpuSeconds();
     await delay(1_000 * sizes.idleSeconds, undefined, { signal });
     return (1_000 * (cpuSeconds() - before)) / sizes.idleSeconds;
