@@ -64,7 +64,7 @@ export const PROGRAMS = {
     console: [3, "makes the README's picture of the console", bench("console-picture")],
     wal: [1, "a synced batch in zero-filled, recycled and growing files", bench("wal")],
     store: [1, "the store alone, with its defaults or other options", bench("store")],
-    report: [1, "writes docs/performance.md and the README's figures; --measure all first makes the runs (55 min)", bench("report")],
+    report: [1, "writes docs/performance.md and the README's figures; --measure all first makes the runs (80 min)", bench("report")],
   },
 };
 

@@ -11,6 +11,8 @@ import { elapsedMs, inParallel, meanMs } from "./timing.js";
 
 const TRANSACTION_KEYS = 100;
 const FOLDER_KEYS = 20;
+/** Until its clients have been quiet for this long, raftkv limits a snapshot's bandwidth. */
+const QUIET_MS = 1_000;
 const RESTART_LIMIT_MS = 120_000;
 
 export interface Turn {
@@ -88,6 +90,7 @@ export async function takeTurn(turn: Turn): Promise<CallFigures> {
     const putAndCount = (): Promise<void> =>
       client.put(`keys/${padded(0)}`, valueOf()).then(() => demand(client.count("keys/"), keys));
     await measure("count", () => meanMs(putAndCount, seconds));
+    await delay(QUIET_MS);
     await measure(
       "save",
       async () => 1_000 * (await store.save(join(turn.folder, `${randomInt(1e9)}.snapshot`))),
