@@ -130,9 +130,18 @@ describe(`frames, beside those of ${LAST_RELEASE.version}`, function () {
     compare((draw) => {
       const entries = draw.list(20, () => draw.entry());
       const watchIds = [1, ...draw.list(20, () => draw.pick(COUNTS))];
-      return ({ WireEvent, encodeWatchEvents }) => {
-        const events = entries.map((entry) => new WireEvent({ kind: "put", ...entry, previous: null }));
-        return encodeWatchEvents(watchIds, events, 20_000);
+      const events = entries.map((entry) => {
+        const previous = draw.pick([null, draw.entry()]);
+        return { kind: draw.pick(["put", "delete"] as const), ...entry, previous };
+      });
+      return (protocol) => {
+        const Wrapped = protocol === today ? today.WireEvent : Reflect.get(protocol, "EncodedEvent");
+        // All events fit into one frame, since the releases may end a frame at different events.
+        return protocol.encodeWatchEvents(
+          watchIds,
+          events.map((event) => new Wrapped(event)),
+          2 ** 30,
+        );
       };
     }));
 });
