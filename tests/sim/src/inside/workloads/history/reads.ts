@@ -104,9 +104,12 @@ export async function readHistory(scene: Scene, actor: Actor): Promise<void> {
   }
   // Each page asks anew which keys are still deleted, so the pages may disagree if a key has come back meanwhile.
   if (!isRight && options.deleted === true && !(answer instanceof RaftKvError)) {
-    const listed = (state: Step): string =>
-      shown(listing(scene, state, view, { ...options, limit: Infinity }, null).entries);
-    isRight = new Set(states.map(listed)).size > 1;
+    const listed = (state: Step): string[] => {
+      // A state that would refuse the call has no entries.
+      const { entries } = listing(scene, state, view, { ...options, limit: Infinity }, null);
+      return entries === undefined ? [] : [shown(entries)];
+    };
+    isRight = new Set(states.flatMap(listed)).size > 1;
   }
   if (!isRight)
     throw new Error(
