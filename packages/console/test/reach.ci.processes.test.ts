@@ -72,7 +72,8 @@ describeInBrowser("the reach of the console's buttons", () => {
     await client.put("shop/setting", "");
     const queue = client.namespace("shop/").queue("mail");
     await queue.add(1);
-    for (const prefix of ["shop/", "shop/queues/mail/v1/due/"]) {
+    await client.namespace("shop/").orderedQueue("steps").add("ann", 1);
+    for (const prefix of ["shop/", "shop/queues/mail/v1/due/", "shop/queues/steps/ordered/"]) {
       const page = await open(`#/keys?prefix=${prefix}`);
       await press(page, "Delete all…");
       await page.getByRole("button", { name: /^Delete \d+ keys?$/ }).click();

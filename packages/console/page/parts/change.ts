@@ -100,12 +100,12 @@ export async function lookAtPut(
   const { entry } = await call("get", { key, revision: 0, known: 0 });
   if (entry !== null && (entry.modRevision <= since || isOurs(entry))) return entry.modRevision > since;
   // Another write may have followed ours, or the key may have come and gone, which only the history shows.
-  const { floor, rows } = await call("versions", { key, revision: 0 });
+  const { floor, next, rows } = await call("versions", { key, revision: 0 });
   // A put that compares the key can only be its first change.
   const first = rows.findLast(({ modRevision }) => modRevision > since);
   if (first === undefined)
     return rows.length === 0 && floor > since && "The key is missing, and its history is compacted.";
-  const made =
-    floor > since ? null : (await call("get", { key, revision: first.modRevision, known: 0 })).entry;
+  const isCut = floor > since || (next !== null && first === rows.at(-1));
+  const made = isCut ? null : (await call("get", { key, revision: first.modRevision, known: 0 })).entry;
   return isOurs(made) || CHANGED_SINCE;
 }

@@ -155,7 +155,8 @@ export function AddJob({ like, queue, status }: { queue: QueueAddress; status: S
     value: draft[name],
     [name === "priority" ? "disabled" : "readOnly"]: isSending,
     onInput: ({ currentTarget }: { currentTarget: { value: string } }) =>
-      setDraft({ ...draft, [name]: currentTarget.value }),
+      // Another text is another job, since the one that was sent may have been added.
+      setDraft({ ...draft, id: fresh.id, [name]: currentTarget.value }),
   });
   const act = async (): Promise<boolean> => {
     const delayMs = msOf(draft.delay);
@@ -171,7 +172,7 @@ export function AddJob({ like, queue, status }: { queue: QueueAddress; status: S
         throw error;
       });
     const isSaved = await change(`the new job ${id}`, send, look).finally(() => setSending(false));
-    if (isSaved) unsaved.delete(place);
+    if (isSaved && unsaved.get(place) === draft) unsaved.delete(place);
     return isSaved;
   };
   return (

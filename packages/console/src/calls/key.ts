@@ -1,6 +1,6 @@
 import { TTL_MS_MAX, chunkRange, keyTimeToLiveRequest, shownLease } from "@raftkv/protocol";
 import { prefixRange, singleKey } from "@raftkv/base";
-import { NAMESPACED_QUEUE, queueOfTimeStream } from "@raftkv/client/internal";
+import { queueOfTimeStream } from "@raftkv/client/internal";
 import type { Compare, KeyRange, KeyTimeToLiveReply, TxnOp } from "@raftkv/protocol";
 import { byteString, defineCall } from "../call.js";
 import { Refusal } from "../replies.js";
@@ -98,12 +98,15 @@ const removePrefix = defineCall({
   takes: { prefix: "key", revision: "count" },
   async run(user, { prefix, revision }) {
     const whole = prefixRange(prefix);
-    const { streams } = await user.read(whole, ({ machine }) =>
-      machine.streams.list({ prefix, after: null, limit: Infinity }),
-    );
     // A queue's keys have no undo, and a part of them is of no use without the rest (F15, C35).
-    const hasQueue = streams.some(({ name }) => queueOfTimeStream(byteString(name)) !== null);
-    if (hasQueue || NAMESPACED_QUEUE.test(byteString(prefix))) throw new Refusal("RESERVED_KEY", HAS_QUEUE);
+    const around = Buffer.from(/^.*queues\/[^/]+\//s.exec(byteString(prefix))?.[0] ?? "", "latin1");
+    const [streams = [], nearby = []] = await user.read(whole, ({ machine }) =>
+      [prefix, around.length > 0 ? around : prefix].map(
+        (one) => machine.streams.list({ prefix: one, after: null, limit: Infinity }).streams,
+      ),
+    );
+    if (nearby.some(({ name }) => queueOfTimeStream(byteString(name)) !== null))
+      throw new Refusal("RESERVED_KEY", HAS_QUEUE);
     // The page neither lists nor counts the records of streams, so only the stretches between them are deleted.
     const records = streams.map(({ name }) => chunkRange(name));
     const stretches = [whole.start, ...records.map(({ end }) => end as Uint8Array)].map((start, at) => ({
