@@ -18,7 +18,7 @@ export function merged(previous: State | undefined, next: State): State {
   const knownFrom = previous === undefined && isAnyLost ? Infinity : lastStart;
   const hasLeader = started.some(({ figures, role }) => role === "leader" && figures !== null);
   const ledFrom = hasLeader ? (next.marks.find(({ kind }) => kind === "election")?.second ?? 0) : Infinity;
-  const drawnFrom = Math.min(ledFrom, isAnyLost ? Infinity : lastStart);
+  const drawnFrom = Math.min(ledFrom + 1, isAnyLost ? Infinity : lastStart);
   const points = new Map(previous?.points.map((point) => [point[0], point]));
   // A node that is cut off does not know what the majority serves, so its curves stop.
   for (const point of isCutOff && previous !== undefined ? [] : next.points) {

@@ -55,6 +55,8 @@ export class Activity {
   recent(seconds: number): { readonly samples: readonly Sample[]; readonly marks: readonly Mark[] } {
     // A node gets no ticks before its cluster has formed, or after it has failed.
     this.tick(performance.now());
+    // A report that names a new leader must have the mark of its election too.
+    this.#noticeEvents();
     const samples = this.#samples.filter(({ second }) => second >= this.#currentSecond - seconds);
     return { samples, marks: [...this.#marks] };
   }
