@@ -51,6 +51,13 @@ describe("Activity", () => {
     }
   });
 
+  it("marks an election in the first report that follows it", () => {
+    const { after } = node();
+    after(1, { leader: { name: "b", term: 1 } });
+    const { marks } = after(0, { leader: { name: "c", term: 2 } });
+    expect(marks.at(-1)?.text).to.equal("c was elected in term 2");
+  });
+
   it("marks each snapshot and alarm once", () => {
     const { after, counts, events } = node();
     expect(events()).to.deep.equal([]);
