@@ -15,6 +15,7 @@ const RESULT: JobResult = {
 const use = (fsyncs: readonly number[] | null) => ({
   cpuSeconds: 0,
   peakResidentBytes: 0,
+  mappedBytes: 0,
   writtenBytes: 0,
   fsyncs,
   lagMicros: null,

@@ -77,7 +77,11 @@ async function idle({ options, running, signal }: Turn): Promise<Figures> {
       await delay(Math.min(left, SCRAPE_SECONDS) * 1000, undefined, { signal });
     }
   });
-  return { idleCpu: use.cpuSeconds, idleMemory: use.peakResidentBytes / MIB };
+  return {
+    idleCpu: use.cpuSeconds,
+    idleMemory: use.peakResidentBytes / MIB,
+    idleMapped: use.mappedBytes / MIB,
+  };
 }
 
 function mixed({ options, progress, running, signal }: Turn): Promise<Figures> {

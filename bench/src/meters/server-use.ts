@@ -1,5 +1,5 @@
 import { syncDisks, writtenToDisks } from "./disks.js";
-import { readProcessUse, residentBytes } from "./processes.js";
+import { ownBytes, readProcessUse, residentBytes } from "./processes.js";
 import type { ProcessUse } from "./processes.js";
 import type { RunningSide, ServerCounters } from "../sides/side.js";
 
@@ -11,6 +11,8 @@ export interface ServerUse {
   readonly cpuSeconds: number;
   /** The largest VmRSS sampled in any server. */
   readonly peakResidentBytes: number;
+  /** The part of that peak which is mapped files. Linux can reclaim it. */
+  readonly mappedBytes: number;
   /** The bytes that the whole machine wrote to disk, including those flushed at the end. */
   readonly writtenBytes: number;
   /** The syncs that each server counted, or null if the servers have no such counter. */
@@ -26,7 +28,7 @@ export class ServerMeter {
   readonly #writtenBefore = writtenToDisks();
   readonly #countersBefore: Promise<ServerCounters | null>;
   readonly #timer: NodeJS.Timeout;
-  #peak = 0;
+  #peak = { peakResidentBytes: 0, mappedBytes: 0 };
 
   constructor(side: RunningSide) {
     this.#side = side;
@@ -54,7 +56,7 @@ export class ServerMeter {
     return {
       cpuSeconds,
       writtenBytes,
-      peakResidentBytes: this.#peak,
+      ...this.#peak,
       fsyncs:
         countersBefore === null || countersAfter === null
           ? null
@@ -68,7 +70,11 @@ export class ServerMeter {
   }
 
   #look(): void {
-    for (const pid of this.#side.pids().values()) this.#peak = Math.max(this.#peak, residentBytes(pid));
+    for (const pid of this.#side.pids().values()) {
+      const bytes = residentBytes(pid);
+      if (bytes > this.#peak.peakResidentBytes)
+        this.#peak = { peakResidentBytes: bytes, mappedBytes: bytes - ownBytes(pid) };
+    }
   }
 
   #readUses(): Map<string, ProcessUse | null> {

@@ -13,6 +13,7 @@ const TITLES = {
   warmCreate: "Kubernetes, fifth run: create 1,000 ConfigMaps, s",
   idleCpu: "idle for 30 s: CPU, s",
   idleMemory: "idle: largest node, MiB",
+  idleMapped: "idle: its mapped files, MiB",
   mixedCpu: "mixed for 10 s: CPU, s",
   mixedP99: "mixed: p99, ms",
   mixedMemory: "mixed: largest node, MiB",

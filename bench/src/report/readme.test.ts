@@ -31,6 +31,19 @@ describe("the README's figures", () => {
     expect(headlineRow(headline)).to.eql(["load", "30/s", "15/s", "raftkv, 2×"]);
   });
 
+  it("name the mapped part of a size, and compare the whole", () => {
+    const sizes = (ours: number, etcd: number) => (isSide: (side: "etcd") => boolean) => [
+      isSide("etcd") ? etcd : ours,
+    ];
+    const headline = { title: "size", unit: " MiB", values: sizes(200, 100), mapped: sizes(150, 10) };
+    expect(headlineRow({ ...headline, better: "lower" })).to.eql([
+      "size",
+      "200 MiB (150 mapped)",
+      "100 MiB (10 mapped)",
+      "etcd, 2×",
+    ]);
+  });
+
   it("are refused if a store has none", () => {
     expect(() => row("higher", [1], [])).to.throw('lack "load" of etcd');
   });

@@ -1,6 +1,7 @@
 // The generated section of README.md.
 import { UsageError } from "@raftkv/kit";
 import type { SideName } from "../sides/side.js";
+import type { Call } from "./calls-table.js";
 import { EQUAL_TIMEOUT_MS } from "./failover-table.js";
 import type { Harm } from "./failover-table.js";
 import type { Figures } from "./light-table.js";
@@ -21,6 +22,8 @@ export interface Headline {
   readonly unit: string;
   readonly better: "higher" | "lower";
   readonly values: (isSide: IsSide) => readonly number[] | undefined;
+  /** The part of a size that is mapped files. */
+  readonly mapped?: Headline["values"];
 }
 
 /** Returns a row that gives each store its rates with the number of connections that suits it better. */
@@ -38,15 +41,14 @@ export function rateRow(
   return { title, unit: "/s", better: "higher", values };
 }
 
-function headlines({ failover, heavy, large, light, returning, sizes, sustained }: PageResults): Headline[] {
+function headlines(results: PageResults): Headline[] {
+  const { calls, failover, heavy, large, light, returning, sizes, sustained } = results;
+  const floods = (load: Load, isSide: IsSide, count: number): Measurement[] =>
+    sustained?.measurements.filter(
+      ({ connections, side, workload }) => workload === load && connections === count && isSide(side),
+    ) ?? [];
   const sustainedRate = (title: string, load: Load): Headline =>
-    rateRow(
-      title,
-      (isSide, count) =>
-        sustained?.measurements.filter(
-          ({ connections, side, workload }) => workload === load && connections === count && isSide(side),
-        ) ?? [],
-    );
+    rateRow(title, (isSide, count) => floods(load, isSide, count));
   const cost = (title: string, unit: string, values: Headline["values"]): Headline => ({
     title,
     unit,
@@ -54,8 +56,8 @@ function headlines({ failover, heavy, large, light, returning, sizes, sustained 
     values,
   });
   // Our own client is left out, so that one client loads both stores.
-  const byTurns = (results: Results | null, name: string, isSide: IsSide): Measurement[] =>
-    results?.measurements.filter(
+  const byTurns = (run: Results | null, name: string, isSide: IsSide): Measurement[] =>
+    run?.measurements.filter(
       ({ side, workload }) => workload === name && side !== "raftkv" && isSide(side),
     ) ?? [];
   const firstWriteAfter = (title: string, wanted: Harm): Headline =>
@@ -68,12 +70,29 @@ function headlines({ failover, heavy, large, light, returning, sizes, sustained 
     );
   const returns = (scene: Run["scene"], isSide: IsSide): Run[] =>
     returning?.runs.filter((run) => run.scene === scene && isSide(run.side)) ?? [];
-  const lightCost = (title: string, unit: string, figure: keyof Figures): Headline =>
-    cost(title, unit, (isSide) =>
+  const lightFigures =
+    (figure: keyof Figures): Headline["values"] =>
+    (isSide) =>
       light?.samples.flatMap(({ contestant, figures }) =>
         isSide(light.contestants[contestant]?.name) ? (figures[figure] ?? []) : [],
+      );
+  const call = (title: string, name: Call): Headline =>
+    cost(title, " ms", (isSide) =>
+      calls?.samples.flatMap(({ figures, side }) =>
+        side !== "before" && isSide(side === "peer" ? "etcd" : side) ? (figures[name] ?? []) : [],
       ),
     );
+  // Memory grows during a flood, so each store counts with the number of connections at which it was larger.
+  const floodMebibytes =
+    (part: "peakResidentBytes" | "mappedBytes"): Headline["values"] =>
+    (isSide) => {
+      const sizeOf = (rounds: Measurement[]): number =>
+        median(rounds.map(({ servers }) => servers.peakResidentBytes));
+      const [larger] = CONNECTION_COUNTS.map((count) => floods("small", isSide, count)).sort(
+        (one, other) => sizeOf(other) - sizeOf(one),
+      );
+      return larger?.map(({ servers }) => servers[part] / 1024 ** 2);
+    };
   return [
     sustainedRate("puts of 256 bytes", "small"),
     sustainedRate("puts of 16 KiB", "large"),
@@ -84,6 +103,8 @@ function headlines({ failover, heavy, large, light, returning, sizes, sustained 
     cost("a lone put", " ms", (isSide) =>
       byTurns(heavy, "put-1", isSide).map((one) => percentile(one, 50) / 1_000),
     ),
+    call("a watch resumes after 100,000 missed events", "replay"),
+    call("a put, and a count of 100,000 keys", "count"),
     firstWriteAfter("writes resume after a killed leader", "kill"),
     firstWriteAfter("writes resume after a frozen leader, as on a dead machine", "stop"),
     cost("replacing a member with a million keys", " s", (isSide) =>
@@ -99,16 +120,18 @@ function headlines({ failover, heavy, large, light, returning, sizes, sustained 
     cost("writes resume, if the majority needs that member", " ms", (isSide) =>
       returns("majority", isSide).map((run) => run.pauseMs),
     ),
-    lightCost("a get from the command line", " ms", "commandMs"),
-    lightCost("an idle node's memory", " MiB", "idleMemory"),
-    cost("a node's memory after a minute of small puts", " MiB", (isSide) => {
-      const floods = sustained?.measurements.filter(
-        ({ side, workload }) => workload === "small" && isSide(side),
-      );
-      // Memory grows during a flood, so each round counts with its last measurement.
-      const lastByRound = new Map(floods?.map(({ round, servers }) => [round, servers.peakResidentBytes]));
-      return [...lastByRound.values()].map((bytes) => bytes / 1024 ** 2);
-    }),
+    call("taking and releasing a free lock", "lock"),
+    call("connect, put and close", "connect"),
+    call("saving a snapshot of 100,000 keys", "save"),
+    cost("a get from the command line", " ms", lightFigures("commandMs")),
+    {
+      ...cost("an idle node's memory", " MiB", lightFigures("idleMemory")),
+      mapped: lightFigures("idleMapped"),
+    },
+    {
+      ...cost("a node's memory under a flood of small puts", " MiB", floodMebibytes("peakResidentBytes")),
+      mapped: floodMebibytes("mappedBytes"),
+    },
   ];
 }
 
@@ -116,10 +139,10 @@ function headlines({ failover, heavy, large, light, returning, sizes, sustained 
 const NOISE = 1.1;
 
 /** @throws {UsageError} a store has no figure. */
-export function headlineRow({ better, title, unit, values }: Headline): string[] {
-  const figureOf = (store: "raftkv" | "etcd"): number => {
+export function headlineRow({ better, mapped, title, unit, values }: Headline): string[] {
+  const figureOf = (store: "raftkv" | "etcd", samples = values): number => {
     const found =
-      values((side) => (store === "etcd" ? side === "etcd" : side === "raftkv" || side === "grpc")) ?? [];
+      samples((side) => (store === "etcd" ? side === "etcd" : side === "raftkv" || side === "grpc")) ?? [];
     if (found.length === 0) throw new UsageError(`the results lack "${title}" of ${store}`);
     return median(found);
   };
@@ -128,12 +151,11 @@ export function headlineRow({ better, title, unit, values }: Headline): string[]
   const winner = ours > theirs === (better === "higher") ? "raftkv" : "etcd";
   const shown = (figure: number): string =>
     figure.toLocaleString("en-US", { maximumSignificantDigits: figure < 100 ? 2 : 3 });
-  return [
-    title,
-    shown(ours) + unit,
-    shown(theirs) + unit,
-    lead < NOISE ? "even" : `${winner}, ${shown(lead)}×`,
-  ];
+  const cellOf = (store: "raftkv" | "etcd"): string =>
+    shown(figureOf(store)) +
+    unit +
+    (mapped === undefined ? "" : ` (${shown(figureOf(store, mapped))} mapped)`);
+  return [title, cellOf("raftkv"), cellOf("etcd"), lead < NOISE ? "even" : `${winner}, ${shown(lead)}×`];
 }
 
 export function readmeSection(results: PageResults, chart: string): string {

@@ -44,6 +44,7 @@ export function sustainedTable({ measurements }: SustainedResults): Table {
             millis(over((one) => percentile(one, 99))),
             rate(over(({ operations, servers }) => (servers.cpuSeconds * 1e6) / operations)),
             mebibytes(over(({ servers }) => servers.peakResidentBytes)),
+            mebibytes(over(({ servers }) => servers.mappedBytes)),
           ],
         ];
       }),
@@ -57,6 +58,7 @@ export function sustainedTable({ measurements }: SustainedResults): Table {
     "p99, ms",
     "servers' CPU for a request, µs",
     "largest node",
+    "its mapped files",
   ];
   return { title: "Sustained loads", head, rows };
 }

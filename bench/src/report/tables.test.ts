@@ -22,6 +22,7 @@ const measurement = (round: number, side: Measurement["side"], perSecond: number
   servers: {
     cpuSeconds: 1,
     peakResidentBytes: round * 1024 * 1024,
+    mappedBytes: 0,
     writtenBytes: 0,
     fsyncs: [1, 1, 1],
     lagMicros: null,
