@@ -117,6 +117,22 @@ describeInBrowser("the console's changes", () => {
       expect(runs).to.equal(1);
     });
 
+    it("keeps a job's text, and adds the job no second time after an edit that changes nothing @long", async () => {
+      const { client, page } = await open("#/queues?name=mail");
+      await press(page, "Add a job…");
+      await valueField(page).fill("1");
+      await loseReply(page, "Add", async (deliver) => {
+        await deliver();
+        await press(page, "Close");
+        await press(page, "Add a job…");
+        expect(await valueField(page).inputValue()).to.equal("1");
+        await valueField(page).fill("12");
+        await valueField(page).fill("1 ");
+      });
+      await Promise.all([page.waitForResponse("**/api/addJob"), press(page, "Add")]);
+      expect(await client.queue("mail").counts()).to.include({ waiting: 1 });
+    });
+
     it("lets the user leave the dialog and the view, and still tells the outcome @long", async () => {
       const { page } = await open("#/keys?key=k", (client) => client.put("k", "old"));
       await press(page, "Delete…");

@@ -72,13 +72,25 @@ describeInBrowser("the reach of the console's buttons", () => {
     await client.put("shop/setting", "");
     const queue = client.namespace("shop/").queue("mail");
     await queue.add(1);
-    await client.namespace("shop/").orderedQueue("steps").add("ann", 1);
-    for (const prefix of ["shop/", "shop/queues/mail/v1/due/", "shop/queues/steps/ordered/"]) {
+    await client.namespace("shop/").orderedQueue("subqueues").add("ann", 1);
+    // A queue whose time was reset has no stream.
+    await client.put("shop/queues/reset/v1/due/1", "");
+    for (const prefix of [
+      "shop/",
+      "shop/queues/mail/v1/due/",
+      "shop/queues/subqueues/ordered/",
+      "shop/queues/reset/v1/due/",
+    ]) {
       const page = await open(`#/keys?prefix=${prefix}`);
       await press(page, "Delete all…");
       await page.getByRole("button", { name: /^Delete \d+ keys?$/ }).click();
       await see(page, "queue has keys here");
     }
+    await client.put("shop/queues/mail/v1/settings/a", "");
+    const page = await open("#/keys?prefix=shop/queues/mail/v1/settings/");
+    await press(page, "Delete all…");
+    await press(page, "Delete 1 key");
+    await see(page, "There are no keys under this prefix");
     expect([(await queue.counts()).waiting, (await client.get("shop/setting"))?.text()]).to.deep.equal([
       1,
       "",

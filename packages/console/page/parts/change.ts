@@ -105,7 +105,7 @@ export async function lookAtPut(
   const first = rows.findLast(({ modRevision }) => modRevision > since);
   if (first === undefined)
     return rows.length === 0 && floor > since && "The key is missing, and its history is compacted.";
-  const isCut = floor > since || (next !== null && first === rows.at(-1));
+  const isCut = floor > since || (next ?? 0) > since;
   const made = isCut ? null : (await call("get", { key, revision: first.modRevision, known: 0 })).entry;
   return isOurs(made) || CHANGED_SINCE;
 }

@@ -137,8 +137,9 @@ export function RemoveJob({ isSkip, job, queue }: { queue: QueueAddress; job: Jo
   );
 }
 
+const JOB_FIELDS = ["data", "priority", "delay"] as const;
 /** The form shows again what was sent but not saved, because its dialog may be closed after a lost reply. */
-const unsaved = new Map<string, Record<"id" | "data" | "priority" | "delay", string>>();
+const unsaved = new Map<string, Record<"id" | (typeof JOB_FIELDS)[number], string>>();
 
 /** With `like`, the form begins as a copy of that job, and leads on to the new one. */
 export function AddJob({ like, queue, status }: { queue: QueueAddress; status: Status; like?: Job }) {
@@ -154,9 +155,12 @@ export function AddJob({ like, queue, status }: { queue: QueueAddress; status: S
   const field = (name: keyof typeof draft) => ({
     value: draft[name],
     [name === "priority" ? "disabled" : "readOnly"]: isSending,
-    onInput: ({ currentTarget }: { currentTarget: { value: string } }) =>
+    onInput({ currentTarget }: { currentTarget: { value: string } }) {
+      const [sent, edited] = [unsaved.get(place), { ...draft, [name]: currentTarget.value }];
       // Another text is another job, since the one that was sent may have been added.
-      setDraft({ ...draft, id: fresh.id, [name]: currentTarget.value }),
+      const isSent = JOB_FIELDS.every((one) => sent?.[one].trim() === edited[one].trim());
+      setDraft({ ...edited, id: ((isSent && sent) || fresh).id });
+    },
   });
   const act = async (): Promise<boolean> => {
     const delayMs = msOf(draft.delay);

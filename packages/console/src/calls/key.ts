@@ -1,5 +1,5 @@
 import { TTL_MS_MAX, chunkRange, keyTimeToLiveRequest, shownLease } from "@raftkv/protocol";
-import { prefixRange, singleKey } from "@raftkv/base";
+import { QUEUE_KEY, prefixRange, singleKey } from "@raftkv/base";
 import { queueOfTimeStream } from "@raftkv/client/internal";
 import type { Compare, KeyRange, KeyTimeToLiveReply, TxnOp } from "@raftkv/protocol";
 import { byteString, defineCall } from "../call.js";
@@ -10,6 +10,7 @@ import { stampOf } from "./past.js";
 const VERSIONS_PAGE = 20;
 const PREVIEW_BYTES = 120;
 const LEADER_TIMEOUT_MS = 1_000;
+const INSIDE_QUEUE = new RegExp(`${QUEUE_KEY.source}|queues/[^/]+/ordered/`);
 const HAS_QUEUE =
   "a queue has keys here, so nothing was deleted: remove jobs under Queues, and other keys by key or folder";
 
@@ -98,15 +99,12 @@ const removePrefix = defineCall({
   takes: { prefix: "key", revision: "count" },
   async run(user, { prefix, revision }) {
     const whole = prefixRange(prefix);
-    // A queue's keys have no undo, and a part of them is of no use without the rest (F15, C35).
-    const around = Buffer.from(/^.*queues\/[^/]+\//s.exec(byteString(prefix))?.[0] ?? "", "latin1");
-    const [streams = [], nearby = []] = await user.read(whole, ({ machine }) =>
-      [prefix, around.length > 0 ? around : prefix].map(
-        (one) => machine.streams.list({ prefix: one, after: null, limit: Infinity }).streams,
-      ),
+    const { streams } = await user.read(whole, ({ machine }) =>
+      machine.streams.list({ prefix, after: null, limit: Infinity }),
     );
-    if (nearby.some(({ name }) => queueOfTimeStream(byteString(name)) !== null))
-      throw new Refusal("RESERVED_KEY", HAS_QUEUE);
+    // A queue's keys have no undo, and a part of them is of no use without the rest (F15, C35).
+    const hasQueue = streams.some(({ name }) => queueOfTimeStream(byteString(name)) !== null);
+    if (hasQueue || INSIDE_QUEUE.test(byteString(prefix))) throw new Refusal("RESERVED_KEY", HAS_QUEUE);
     // The page neither lists nor counts the records of streams, so only the stretches between them are deleted.
     const records = streams.map(({ name }) => chunkRange(name));
     const stretches = [whole.start, ...records.map(({ end }) => end as Uint8Array)].map((start, at) => ({
