@@ -14,7 +14,7 @@ const PAGES = {
   },
   // CI has time only for this part of the README.
   async "first-screen"(folder, check) {
-    const [{ cwd, env }, blocks] = [await bareCheckout(folder), readmeBlocks()];
+    const [{ cwd, env }, blocks] = [await bareCheckout(folder, { more: ["npx"] }), readmeBlocks()];
     // Bash judges the block, so the PATH becomes bare only once that has started.
     const shell = { cwd, env: { ...env, PATH: userEnvironment().PATH, BARE_PATH: env.PATH } };
     const firstScreen = `PATH=$BARE_PATH\n${blocks.firstScreen}`;

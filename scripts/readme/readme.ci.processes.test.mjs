@@ -18,7 +18,8 @@ case "$*" in
   *bench*) echo PASSED ;;
   chaos*) echo "PASS: every acknowledged write" ;;
   --version) echo 11.0.0 ;;
-  *get\\ greeting | hello.mjs | app.mjs) echo hello ;;
+  *get\\ greeting | app.mjs) echo hello ;;
+  *order.ts) echo hello ann ;;
 esac
 `;
 

@@ -9,8 +9,8 @@ export const TEST_COMMAND = "npm test";
 
 const PAGES = ["README.md", "docs/getting-started.md"];
 const BLOCKS = {
-  raftkv: ["twoCommands", "transcript"],
-  "The library": ["hello", "runHello"],
+  raftkv: ["twoCommands", "transcript", "order", "runOrder"],
+  Features: ["chaos"],
   Design: ["synced"],
   "Kill a node": ["start", "kill", "restart", "etcdctl", "demo"],
   "Install raftkv in your project": ["pack", "fromTarball", "fromGit"],
@@ -33,15 +33,14 @@ export function readmeBlocks(text = readPages()) {
     .replaceAll(/ +#.*/g, "")
     .trim()
     .split(/\n(.*)/s);
-  const typed = blocks.transcript.match(/(?<=^\$ ).*\n/gm);
-  const chaos = typed.pop();
-  const firstScreen = `${start}\n${typed.join("")}`;
+  const typed = (transcript) => transcript.match(/(?<=^\$ ).*\n/gm).join("");
+  const firstScreen = `${start}\n${typed(blocks.transcript)}`;
   if (test !== TEST_COMMAND)
     throw new Failure(`README.md tests with \`${test}\`, and .ci/run with \`${TEST_COMMAND}\``);
   // A reader types the later blocks into the terminal in which an earlier one has set the PATH.
   const after = (earlier, block) => `${/^export .*\n/m.exec(earlier)?.[0] ?? ""}${block}`;
   const [restart, synced] = [after(blocks.kill, blocks.restart), after(firstScreen, blocks.synced)];
-  return { ...blocks, firstScreen, restart, synced, chaos: after(firstScreen, chaos) };
+  return { ...blocks, firstScreen, restart, synced, chaos: after(firstScreen, typed(blocks.chaos)) };
 }
 
 /** Runs the commands for a project that has raftkv installed. The get and the program each print the value. */
@@ -62,8 +61,8 @@ async function runWithCluster(commands, shell, expected = /^hello\s*hello$/m) {
 
 export function followFirstScreen(blocks, shell) {
   rmSync(join(shell.cwd, ".raftkv"), { recursive: true, force: true });
-  writeFileSync(join(shell.cwd, "hello.mjs"), blocks.hello);
-  return runWithCluster(blocks.firstScreen + blocks.runHello, shell);
+  writeFileSync(join(shell.cwd, "order.ts"), blocks.order);
+  return runWithCluster(blocks.firstScreen + blocks.runOrder, shell, /^hello[^]*hello ann$/m);
 }
 
 /** Follows the README in the fresh clone `shell.cwd`. `check(title, work)` runs one part and records its result. */
