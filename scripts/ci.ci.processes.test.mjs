@@ -29,8 +29,8 @@ describe(".ci/run", () => {
     );
     expect(result).to.include({
       status: 1,
-      last: "12 passed, 1 failed",
-      calls: "test\nrun lint\nrun test:ci\n",
+      last: "13 passed, 1 failed",
+      calls: "test\nrun lint\nrun docs\nrun test:ci\n",
     });
     expect(result.stdout).to.match(/test:ci[^]*failed: a\nwhy\n+3 skipped/);
   });
@@ -62,6 +62,6 @@ describe(".ci/run", () => {
 
   it("fails for a command that ends badly, whatever it counted", async () => {
     const result = await ciWith(`${counting({ passed: 1, failed: [] })}; exit 3`);
-    expect(result).to.include({ status: 1, last: "3 passed, 1 failed" });
+    expect(result).to.include({ status: 1, last: "4 passed, 1 failed" });
   });
 });

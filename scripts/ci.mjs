@@ -13,6 +13,7 @@ import { sumUp } from "./test.mjs";
 const PARTS = {
   quick: TEST_COMMAND,
   lint: "npm run lint",
+  docs: "npm run docs",
   tests: "npm run test:ci",
 };
 /** The scheduled parts, which take arguments, as in `.ci/run long --share 1/4` and `.ci/run check crash`. */
@@ -101,7 +102,7 @@ try {
   // Other arguments could print a help text, which ends with 0 and would count as a pass.
   const areArgsRight = part === "check" ? !partArgs.includes("--help") : isShare || partArgs.length === 0;
   if (!isKnown || !areArgsRight)
-    throw new Error("usage: .ci/run [quick | lint | tests | long [--share K/N] | check NAME]");
+    throw new Error("usage: .ci/run [quick | lint | docs | tests | long [--share K/N] | check NAME]");
   await Promise.all([installPrograms(), installFromConda()]);
   // Nothing else tests the console's page, so in CI a missing browser is a failure.
   if (process.env.CI === "true") process.env.RAFTKV_TEST_NEEDS_BROWSER = "1";

@@ -90,6 +90,12 @@ async function runInstaller([program, ...args]) {
   return code;
 }
 
+/** Installs packages with npm into a folder of their own, and resolves with an exit code. The caller holds the lock. */
+export function installInto(prefix, specs) {
+  const flags = ["--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund"];
+  return runInstaller(["npm", "install", "--prefix", prefix, ...flags, ...specs]);
+}
+
 /**
  * Resolves with the command of the pinned pnpm and an exit code. If that version is not on the PATH, it is installed into
  * the checkout. npx is not used, because it would cache a truncated download forever.
@@ -108,17 +114,7 @@ export async function findPnpm() {
   const found = [fetched, ["pnpm"]].find(isPinned);
   if (found !== undefined) return { command: found, code: 0 };
   rmSync(dirname(prefix), { recursive: true, force: true });
-  const args = [
-    "install",
-    "--prefix",
-    prefix,
-    "--prefer-offline",
-    "--ignore-scripts",
-    "--no-audit",
-    "--no-fund",
-    `pnpm@${version}`,
-  ];
-  return { command: fetched, code: await runInstaller(["npm", ...args]) };
+  return { command: fetched, code: await installInto(prefix, [`pnpm@${version}`]) };
 }
 
 function linkCommand(link) {

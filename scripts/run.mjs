@@ -23,6 +23,10 @@ const TASKS = {
   build: Object.assign(() => 0, { types: "checked" }),
   // The few tests that read the packages' declarations run this task first.
   declarations: Object.assign(() => 0, { productOnly: true, types: "declared" }),
+  docs: Object.assign(async (args) => (await import("./site/build.mjs")).buildSite(args), {
+    productOnly: true,
+    types: "declared",
+  }),
   demo: Object.assign((args) => compiled("packages/cli/dist/demo.js", args), { productOnly: true }),
   sim: (args) =>
     compiled(

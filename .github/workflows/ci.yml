@@ -19,7 +19,7 @@ jobs:
       matrix:
         node: [20, 24, 26]
         # A change gets the parts of .ci/run side by side, and each night gets the shares of the long run.
-        part: ${{ fromJSON(github.event_name == 'schedule' && '["long --share 1/4", "long --share 2/4", "long --share 3/4", "long --share 4/4"]' || '["quick", "lint", "tests"]') }}
+        part: ${{ fromJSON(github.event_name == 'schedule' && '["long --share 1/4", "long --share 2/4", "long --share 3/4", "long --share 4/4"]' || '["quick", "lint", "docs", "tests"]') }}
     # As root on Debian, .ci/run installs the programs that the tests need, such as etcd and Chromium.
     # The checks that need SeaweedFS or their own namespaces are skipped in this container.
     container:
