@@ -18,7 +18,10 @@ export function compilerFlags(nodeVersion: string): CompilerFlags {
   if (major === 20) return { light: [], heavy: ["--interrupt-budget=16000"] };
   // Node.js 24 and 26 also have the Maglev compiler, which is cheap enough to use early, even under light load.
   const early = ["--invocation-count-for-maglev=50", "--minimum-invocations-after-ic-update=50"];
-  return { light: major === 24 || major === 26 ? early : [], heavy: [] };
+  // Maglev's thread frees finished jobs only once it has no new ones. When a load begins, they would pile up to 80 MiB,
+  // which the allocator never returns.
+  const freeAtOnce = "--no-maglev-destroy-on-background";
+  return { light: major === 24 || major === 26 ? [...early, freeAtOnce] : [], heavy: [] };
 }
 
 /** Applies the light flags now, and the heavy ones when `requestsServed` grows quickly. */
