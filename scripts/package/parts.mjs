@@ -4,6 +4,7 @@ import { existsSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { CLIENT_ENTRIES } from "../build.mjs";
 import { manifestOf } from "../install.mjs";
+import { withoutInternals } from "./declarations.mjs";
 
 /** Matches a comment line, which is left unchanged, or the specifier of an import, export, `require` or `resolve`. */
 const IMPORT =
@@ -77,11 +78,15 @@ export function withRelativeImports(text, file, parts) {
   });
 }
 
-/** Rewrites the compiled files under `root` in place, using `write`. A second call changes nothing. */
+/**
+ * Rewrites the compiled files under `root` in place, using `write`, and drops the declarations' internal members.
+ * A second call changes nothing.
+ */
 export function makeImportsRelative(root, write = writeFileSync, parts = partsIn(root)) {
   for (const file of parts.flatMap(codeFiles)) {
     const text = readFileSync(file, "utf8");
-    const changed = withRelativeImports(text, file, parts).replace(MAP_LINK, "");
+    const shipped = file.endsWith(".d.ts") ? withoutInternals(text, file) : text.replace(MAP_LINK, "");
+    const changed = withRelativeImports(shipped, file, parts);
     if (changed !== text) write(file, changed);
   }
 }

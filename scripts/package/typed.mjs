@@ -7,7 +7,7 @@ import { installStep, step } from "./steps.mjs";
 
 const RELEASED_COMMIT = "2974fe609cdab75d60971cf9e1631fb603cda338";
 
-const STRICT = {
+export const STRICT = {
   target: "es2023",
   lib: ["es2023"],
   types: ["node"],

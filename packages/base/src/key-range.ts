@@ -2,7 +2,9 @@ import { compareBytes } from "./bytes.js";
 
 /** The keys in [start, end), in byte order. A null `end` means that there is no upper bound. */
 export interface KeyRange {
+  /** The first key of the range. */
   readonly start: Uint8Array;
+  /** The key before which the range ends, or null. */
   readonly end: Uint8Array | null;
 }
 

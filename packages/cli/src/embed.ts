@@ -24,8 +24,23 @@ function paths(): readonly string[] {
 
 /**
  * Runs a member of a cluster as a child process of this service. Resolves when the node listens, when it will be
- * started again, or when another process of the service runs it. It never waits for the other members.
+ * started again, or when another process of the service runs it. It never waits for the other members. An unknown
+ * option is an error.
  * @throws an error whose `code` is BAD_CONFIGURATION, NOT_INSTALLED, UNSUPPORTED_PLATFORM or NODE_FAILED.
+ * @example
+ * ```ts
+ * import { embedNode } from "raftkv/embed";
+ *
+ * const node = await embedNode({
+ *   name: "a",
+ *   dataDir: "data/raftkv",
+ *   members: { a: { peer: "127.0.0.1:7501", client: "127.0.0.1:7401" } }, // three or five in production
+ * });
+ * const client = await node.client();
+ * await node.ready();
+ * await client.put("greeting", "hello");
+ * process.once("SIGTERM", () => void node.close());
+ * ```
  */
 export async function embedNode(options: EmbedOptions): Promise<EmbeddedNode> {
   const [program = "", implementation = ""] = paths();

@@ -93,12 +93,12 @@ interface SharedState {
 }
 
 /**
- * A client for one cluster. It is safe to share: all requests use one connection, and requests made in the same
- * event-loop turn are sent in one message. Concurrent requests may be applied in any order. To order them, await each
- * one or use an appender.
+ * A client for one cluster, from {@link connect}. Share it within your process: requests use the same connections, and
+ * those made in one event-loop turn are sent in one message. Concurrent requests may be applied in any order. To order
+ * them, await each one or use an appender.
  *
- * Methods reject with a RaftKvError, whose `code` identifies the cause. Every code except OUTCOME_UNKNOWN guarantees
- * that the request had no effect. Do not modify a Uint8Array argument until the promise settles.
+ * Methods reject with a {@link RaftKvError}, whose `code` identifies the cause. Every code except OUTCOME_UNKNOWN and
+ * LOCK_LOST guarantees that the request had no effect. Do not modify a Uint8Array argument until the promise settles.
  */
 export class Client extends KeyValueClient {
   readonly #channel: Channel;
@@ -120,7 +120,7 @@ export class Client extends KeyValueClient {
   /** Limits what a user or a key prefix may take. */
   readonly quotas: Quotas;
 
-  /** Use `connect` or `client.namespace`. */
+  /** @internal Use `connect` or `client.namespace`. */
   constructor(channel: Channel, namespace: Namespace | null = null, shared?: SharedState) {
     const { dispatcher, settings } = channel;
     const requests = namespace === null ? dispatcher : new NamespacedRequests(dispatcher, namespace);
@@ -158,10 +158,21 @@ export class Client extends KeyValueClient {
   }
 
   /**
-   * Runs `body` and commits its writes atomically, provided that no key it read has changed. If a key has changed,
-   * `body` runs again, so it must be safe to repeat. Resolves with the body's result. If `body` throws, nothing is
-   * written.
+   * Reads, computes and writes atomically. It runs `body` and commits its writes, provided that no key it read has
+   * changed. Otherwise `body` runs again, so it must be safe to repeat. Resolves with the body's result. If `body`
+   * throws, nothing is written.
+   *
+   * The body must await everything that it starts. If a read fails, nothing is written, even if you catch the error.
    * @throws {RaftKvError} TIMEOUT if every attempt conflicted with another writer, and the errors of `put`.
+   * @example
+   * ```ts
+   * const left = await client.stm(async (tx) => {
+   *   const stock = Number((await tx.get("stock/apples"))?.text() ?? 0);
+   *   if (stock === 0) throw new Error("sold out");
+   *   tx.put("stock/apples", String(stock - 1));
+   *   return stock - 1;
+   * });
+   * ```
    */
   async stm<Result>(body: StmBody<Result>, options: RequestOptions = NO_OPTIONS): Promise<Result> {
     REQUEST_OPTIONS.check("stm", options);
@@ -170,20 +181,55 @@ export class Client extends KeyValueClient {
     return transact(this.#streams.stm, body, { timeoutMs, requestMsMin: 0, signal });
   }
 
-  /** Returns a handle to the JSON values under a prefix. Nothing is sent. @throws {RaftKvError} INVALID_ARGUMENT. */
+  /**
+   * Returns a handle to the JSON values under a prefix. Nothing is sent.
+   * @throws {RaftKvError} INVALID_ARGUMENT.
+   * @example
+   * ```ts
+   * import { z } from "zod";
+   *
+   * const users = client.json({ prefix: "users/", schema: z.object({ visits: z.number() }) });
+   * await users.update("ada", (user) => ({ visits: (user?.visits ?? 0) + 1 }));
+   * console.log((await users.get("ada"))?.visits);
+   * ```
+   */
   json<Input = unknown, Output = Input>(
     options: JsonOptions<Input, Output> = NO_OPTIONS,
   ): JsonValues<Input, Output> {
     return new JsonValues(this, this.#streams.stm.prefix, options);
   }
 
-  /** Creates an appender, which pipelines atomic batches of writes and keeps them in order. */
+  /**
+   * Creates an appender, which pipelines atomic batches of writes and keeps them in order. Use it to write much data
+   * quickly.
+   * @example
+   * ```ts
+   * import { put } from "raftkv";
+   *
+   * const appender = client.appender({ pipelineSize: 8 });
+   * for (let row = 0; row < 1000; row += 1) {
+   *   // With a callback, this waits only for room in the pipeline.
+   *   await appender.append([put(`rows/${row}`, "x")], (_result, error) => error && console.error(error));
+   * }
+   * await appender.flush(); // rejects if a batch has failed
+   * await appender.close();
+   * ```
+   */
   appender(options: AppenderOptions = NO_OPTIONS): Appender {
     APPENDER_OPTIONS.check("appender", options);
     return new Appender(this.#requests, options);
   }
 
-  /** Returns a handle to a durable stream of records. Nothing is sent. @throws {RaftKvError} INVALID_ARGUMENT. */
+  /**
+   * Returns a handle to a durable stream of records. Nothing is sent. The name has 1 to 1,024 bytes, and no zero byte.
+   * @throws {RaftKvError} INVALID_ARGUMENT.
+   * @example
+   * ```ts
+   * const events = client.stream("events");
+   * await events.append([{ body: "paid", headers: { order: "7" } }]);
+   * for await (const record of events.read()) console.log(record.seq, record.text());
+   * ```
+   */
   stream<K extends Bytes>(name: K): Stream<KindOf<K>> {
     return new Stream<Bytes>(this.#streams, name) as Stream<KindOf<K>>;
   }
@@ -200,7 +246,23 @@ export class Client extends KeyValueClient {
     >;
   }
 
-  /** Returns a handle to a work queue. Nothing is sent. @throws {RaftKvError} INVALID_ARGUMENT. */
+  /**
+   * Returns a handle to a durable work queue. Nothing is sent. The name has 1 to 256 bytes, and no slash or control
+   * character.
+   *
+   * `Input` is the type of the data that you add, which is stored as JSON. `Output` is what handlers get, and differs
+   * only if a schema transforms the data. `Result` is what handlers return, and `wait` gives.
+   * @throws {RaftKvError} INVALID_ARGUMENT.
+   * @example
+   * ```ts
+   * const mails = client.queue<{ to: string }>("mails");
+   * const worker = mails.work(async (job) => console.log("sending to", job.data.to));
+   *
+   * const { id } = await mails.add({ to: "ada@example.org" }, { keepMs: 60_000 }); // wait() needs keepMs
+   * console.log((await mails.wait(id))?.state); // "done"
+   * await worker.close();
+   * ```
+   */
   queue<Input = unknown, Output = Input, Result = unknown>(
     name: string,
     options: QueueOptions<Input, Output> = NO_OPTIONS,
@@ -209,8 +271,19 @@ export class Client extends KeyValueClient {
   }
 
   /**
-   * Returns a handle to a queue that keeps each key's items in order. `Result` is what its handlers return, and `wait`
-   * gives. Nothing is sent. Fails like `queue`.
+   * Returns a handle to a queue that runs the items of each key one at a time and in order, and different keys in
+   * parallel. Nothing is sent. The name and the type parameters are as for {@link Client.queue}.
+   * @throws {RaftKvError} INVALID_ARGUMENT.
+   * @example
+   * ```ts
+   * const hooks = client.orderedQueue<{ event: string }>("hooks");
+   * const worker = hooks.work(async (item) => console.log(item.key, item.data.event), { concurrency: 8 });
+   *
+   * await hooks.add("tenant-7", { event: "created" });
+   * const { id } = await hooks.add("tenant-7", { event: "paid" }, { keepMs: 60_000 }); // wait() needs keepMs
+   * await hooks.wait(id); // "created" has run before "paid"
+   * await worker.close();
+   * ```
    */
   orderedQueue<Input = unknown, Output = Input, Result = unknown>(
     name: string,
@@ -219,17 +292,44 @@ export class Client extends KeyValueClient {
     return new OrderedQueue(this, this.#streams, name, options);
   }
 
-  /** Lists the names of the work queues. Fails like `get`. */
+  /**
+   * Lists the names of the queues that have jobs, workers or a time stream. It needs permission to read all of
+   * `queues/`. Fails like `get`.
+   */
   queues(options: RequestOptions = NO_OPTIONS): AsyncGenerator<string, void, undefined> {
     return listQueues(this, options);
   }
 
-  /** Watches a key or range. Throws INVALID_ARGUMENT at once; the iterator throws all other errors. */
+  /**
+   * Watches a key or range for changes. It returns at once, so await `started` before a write that the watch must see,
+   * or pass `fromRevision`. The loop runs until you leave it, or close the watch or the client.
+   * @throws {RaftKvError} INVALID_ARGUMENT. The loop throws all other errors.
+   * @example
+   * ```ts
+   * const watch = client.watch({ prefix: "config/" });
+   * await watch.started;
+   * await client.put("config/mode", "dark");
+   *
+   * for await (const event of watch) {
+   *   console.log(event.key, event.kind === "put" ? event.kv.text() : "deleted");
+   *   break; // closes the watch
+   * }
+   * ```
+   */
   watch<K extends Bytes>(keys: K | Range<K>, options: WatchOptions = NO_OPTIONS): Watch<KindOf<K>> {
     return openWatch(this.#channel.watches, this.#namespace, keys, options);
   }
 
-  /** Reads a range into memory and keeps that copy up to date. Fails like `get`, or with TOO_LARGE. */
+  /**
+   * Reads a range into memory and keeps that copy up to date. Fails like `get`, or with TOO_LARGE. Use it for settings,
+   * and to find the instances that {@link Client.register} announces.
+   * @example
+   * ```ts
+   * const config = await client.mirror({ prefix: "config/" }, { onChange: (changes) => console.log(changes) });
+   * console.log(config.get("config/mode") ?? "light"); // synchronous, and takes the whole key
+   * config.close();
+   * ```
+   */
   mirror<Value = string>(
     keys: Range<string>,
     options: MirrorOptions<Value> = NO_OPTIONS,
@@ -242,19 +342,34 @@ export class Client extends KeyValueClient {
     return Mirror.open(context, keys, options);
   }
 
-  /** Grants a lease and keeps it alive in the background. Fails like `put`. */
+  /**
+   * Grants a lease and keeps it alive in the background. The keys that are attached to it are deleted when you revoke
+   * it, or `ttlSeconds` after its last renewal. Fails like `put`.
+   * @example
+   * ```ts
+   * const lease = await client.lease({ ttlSeconds: 10, onLost: (reason) => console.error(reason) });
+   * await client.put("online/ada", "yes", { lease });
+   * await lease.revoke(); // deletes online/ada
+   * ```
+   */
   async lease(options: LeaseOptions): Promise<Lease> {
     LEASE_OPTIONS.check("lease", options);
     return this.#channel.leases.grant(options);
   }
 
-  /** Starts keeping an existing lease alive. @throws {RaftKvError} LEASE_NOT_FOUND, and the errors of `get`. */
+  /**
+   * Starts renewing a lease that was granted elsewhere, by its id.
+   * @throws {RaftKvError} LEASE_NOT_FOUND, and the errors of `get`.
+   */
   async attachLease(lease: number, options: AttachOptions = NO_OPTIONS): Promise<Lease> {
     ATTACH_OPTIONS.check("attachLease", options, lease);
     return this.#channel.leases.attach(toCount("lease", lease, 0), options);
   }
 
-  /** Revokes a lease by id and deletes its keys. @throws {RaftKvError} LEASE_NOT_FOUND, and the errors of `put`. */
+  /**
+   * Revokes a lease by its id, even another client's, and deletes its keys.
+   * @throws {RaftKvError} LEASE_NOT_FOUND, and the errors of `put`.
+   */
   async revokeLease(lease: number, options: RequestOptions = NO_OPTIONS): Promise<DeleteResult> {
     HOLDER_OPTIONS.check("revokeLease", options);
     const call = leaseRevokeCall(toCount("lease", lease, 0));
@@ -275,17 +390,56 @@ export class Client extends KeyValueClient {
   }
 
   /**
-   * Acquires a lock. Without `timeoutMs` it waits indefinitely, even through a cluster outage. With `wait: false` it
-   * returns null if the lock is already held.
-   * @throws {RaftKvError} TIMEOUT. With `wait: false`, the errors of `put`.
+   * Tries to acquire a lock without waiting, and returns null if it is held.
+   * @throws {RaftKvError} the errors of `put`.
+   * @example
+   * ```ts
+   * const lock = await client.lock("report", { wait: false });
+   * if (lock === null) console.log("somebody else is at it");
+   * else await lock.release();
+   * ```
    */
   lock(name: string, options: TryLockOptions): Promise<Lock | null>;
+  /**
+   * Acquires a lock, which you must release. {@link Client.withLock} does both. Waiters get the lock in the order in
+   * which they asked. Without `timeoutMs` it waits indefinitely, even through a cluster outage.
+   *
+   * Locks are not re-entrant: a holder that asks again waits for itself. After 20 seconds of waiting, the client emits
+   * the process warning `RAFTKV_LONG_WAIT` with the holder's key.
+   * @throws {RaftKvError} TIMEOUT.
+   * @example
+   * ```ts
+   * const lock = await client.lock("report", { timeoutMs: 30_000 });
+   * try {
+   *   await client.put("report/state", "running", { signal: lock.signal });
+   * } finally {
+   *   await lock.release();
+   * }
+   *
+   * // A semaphore: up to three callers hold this lock at once.
+   * const slot = await client.lock("exports", { holders: 3 });
+   * await slot.release();
+   * ```
+   */
   lock(name: string, options?: LockOptions): Promise<Lock>;
   lock(name: string, options: LockOptions | TryLockOptions = NO_OPTIONS): Promise<Lock | null> {
     return acquire(this, name, options);
   }
 
-  /** Acquires a lock, runs `work`, and releases the lock even if `work` throws. Returns the result of `work`. */
+  /**
+   * Acquires a lock, runs `work`, and releases the lock even if `work` throws. Returns the result of `work`. It waits
+   * for the lock as {@link Client.lock} does. Stop the work when `lock.signal` aborts, because the lock is then lost.
+   * @throws {RaftKvError} TIMEOUT; LOCK_LOST if the lock was lost before `work` ended, unless `work` has thrown another
+   * error than the abort of `lock.signal`. The work has then run, perhaps at the same time as another holder's, and
+   * nothing is undone.
+   * @example
+   * ```ts
+   * const status = await client.withLock("report", async (lock) => {
+   *   const response = await fetch("http://localhost:8080/report", { signal: lock.signal });
+   *   return response.status;
+   * });
+   * ```
+   */
   withLock<T>(
     name: string,
     work: (lock: Lock) => Promise<T> | T,
@@ -294,15 +448,46 @@ export class Client extends KeyValueClient {
     return withLock(this, name, work, options);
   }
 
-  /** Returns a handle for campaigning in an election or observing it. @throws {RaftKvError} INVALID_ARGUMENT. */
+  /**
+   * Returns a handle for campaigning in an election or observing it.
+   * @throws {RaftKvError} INVALID_ARGUMENT.
+   * @example
+   * ```ts
+   * const stop = new AbortController();
+   * process.once("SIGTERM", () => stop.abort());
+   *
+   * await client.election("scheduler").run(
+   *   "host-a",
+   *   ({ signal }) => {
+   *     const timer = setInterval(() => console.log("only the leader prints this"), 1000);
+   *     signal.addEventListener("abort", () => clearInterval(timer));
+   *   },
+   *   { signal: stop.signal },
+   * );
+   * ```
+   */
   election(name: string, options: ElectionOptions = NO_OPTIONS): Election {
     return new Election(this, name, options, this.#shared.closing.signal);
   }
 
   /**
-   * Keeps a key present until the registration or the client is closed, and resolves once it is first present or found
-   * unhealthy. Without `timeoutMs` it waits indefinitely, even through a cluster outage.
-   * @throws {RaftKvError} TIMEOUT, and the errors of `put` that a retry cannot fix.
+   * Announces an instance of a service: keeps a key present until the registration is closed or the process dies.
+   * Resolves once the key is stored, or the first health check has failed. Without `timeoutMs` it waits indefinitely,
+   * even through a cluster outage.
+   *
+   * A later put on the key is overwritten, with the process warning `RAFTKV_KEY_REPLACED`. If a newer instance
+   * registers the same key, this one waits, with the warning `RAFTKV_KEY_TAKEN_OVER`.
+   * @throws {RaftKvError} TIMEOUT; INVALID_ARGUMENT if the key holds a value without a lease; the errors of `put` that
+   * a retry cannot fix.
+   * @example
+   * ```ts
+   * const registration = await client.register("services/api/a", "10.0.0.7:8080");
+   *
+   * const instances = await client.mirror({ prefix: "services/api/" }); // in the service's callers
+   * for (const [key, address] of instances) console.log(key, address);
+   *
+   * await registration.close(); // on shutdown
+   * ```
    */
   register(key: Bytes, value: Bytes, options: RegisterOptions = NO_OPTIONS): Promise<Registration> {
     return Registration.open(this.#registrar(), this.#shared.closing.signal, { key, value }, options);
@@ -324,8 +509,14 @@ export class Client extends KeyValueClient {
   /**
    * Returns a client that is confined to the keys under `prefix`. It adds and strips the prefix in keys, ranges,
    * transactions, watches, locks and elections. Leases, revisions, the catalog and the members stay cluster-wide. The
-   * two clients share their connections, so closing either closes both.
+   * two clients share their connections, so closing either closes both. Namespaces can be nested, and the prefix counts
+   * toward the maximum key length.
    * @throws {RaftKvError} INVALID_ARGUMENT.
+   * @example
+   * ```ts
+   * const shop = client.namespace("shop/");
+   * await shop.put("mode", "open"); // writes shop/mode
+   * ```
    */
   namespace(prefix: Bytes, options?: never): Client {
     if (typeof options === "object") throw invalid("namespace() has no options: pass them to each call");
@@ -337,7 +528,14 @@ export class Client extends KeyValueClient {
     );
   }
 
-  /** Tells when and by whom a key or range was changed, newest first. Fails like `get`, or with NOT_UPGRADED. */
+  /**
+   * Tells when and by whom a key or range was changed, newest first. Fails like `get`, or with NOT_UPGRADED.
+   * @example
+   * ```ts
+   * const { entries } = await client.history({ prefix: "config/" }, { limit: 10 });
+   * for (const { revision, time, author } of entries) console.log(revision, time, author?.client);
+   * ```
+   */
   history<K extends Bytes>(
     keys: K | Range<K>,
     options: HistoryOptions = NO_OPTIONS,
@@ -345,15 +543,23 @@ export class Client extends KeyValueClient {
     return history(this.#past, keys, options) as Promise<HistoryResult<KindOf<K>>>;
   }
 
-  /** Returns the revision that the cluster had at a time. Fails like `history`, or with COMPACTED. */
+  /**
+   * Returns the revision that the cluster had at a time. Fails like `history`. A time before the history fails with
+   * COMPACTED, and the message names the earliest one.
+   */
   revisionAt(time: Date, options: RequestOptions = NO_OPTIONS): Promise<number> {
     return revisionAt(this.#past, time, options);
   }
 
   /**
    * Reverts the changes of one revision, and never a later change. A large undo takes several atomic steps, so it may
-   * fail after some keys are back. It can then be repeated.
+   * fail after some keys are back. It can then be repeated. In a namespace, it reverts only that namespace's keys.
    * @throws {RaftKvError} UNDO_CONFLICT, COMPACTED, FUTURE_REVISION, NOT_UPGRADED, and the errors of `put`.
+   * @example
+   * ```ts
+   * const { revision } = await client.delete({ prefix: "config/" });
+   * const { restored } = await client.undo(revision);
+   * ```
    */
   undo(revision: number, options: UndoRevisionOptions = NO_OPTIONS): Promise<UndoResult<Uint8Array>> {
     return undo(this.#past, revision, options) as Promise<UndoResult<Uint8Array>>;
@@ -367,9 +573,11 @@ export class Client extends KeyValueClient {
     return undelete(this.#past, keys, options) as Promise<UndoResult<KindOf<K>>>;
   }
 
+  // Upholds F17.
   /**
-   * Returns each key to what it was before the selected changes. It lists the keys that somebody else has changed since,
-   * and reverts the others (F17). Fails like `undo`. To repeat it safely, give the same `since` and `until`.
+   * Returns each key to what it was before the selected changes. It lists the keys that somebody else has changed
+   * since, and reverts the others. Fails like `undo`. To repeat it safely, give the same `since` and `until`. The start
+   * is inclusive.
    */
   revert<K extends Bytes>(keys: K | Range<K>, options: RevertOptions): Promise<RevertResult<KindOf<K>>> {
     const result = revert(
@@ -381,7 +589,10 @@ export class Client extends KeyValueClient {
     return result as Promise<RevertResult<KindOf<K>>>;
   }
 
-  /** Discards the history before `revision`. Fails like `put`, or with COMPACTED or FUTURE_REVISION. */
+  /**
+   * Discards the history before `revision`, and returns the oldest revision that can still be read as `floor`. Fails
+   * like `put`, or with COMPACTED or FUTURE_REVISION.
+   */
   async compact(revision: number, options: RequestOptions = NO_OPTIONS): Promise<{ readonly floor: number }> {
     REQUEST_OPTIONS.check("compact", options);
     const call = compactCall(toCount("revision", revision, 0));
@@ -395,7 +606,10 @@ export class Client extends KeyValueClient {
     await this.#submit(revisionRaiseCall(toCount("revision", revision, 1)), options);
   }
 
-  /** Returns the space that the folders under a prefix take. Needs root. Fails like `get`, or with NOT_UPGRADED. */
+  /**
+   * Returns the space that the folders under a prefix take. Needs root. Fails like `get`, or with NOT_UPGRADED. A large
+   * store needs a longer `timeoutMs`.
+   */
   usage<K extends Bytes = string>(
     prefix: K = "" as K,
     options: UsageOptions = NO_OPTIONS,
@@ -409,7 +623,7 @@ export class Client extends KeyValueClient {
     return this.#submit(usageCall(null, false), options) as Promise<ClientLoads>;
   }
 
-  /** Returns the catalog, which maps key ranges to Raft groups. Fails like `get`. */
+  /** Returns the catalog, which maps key ranges to Raft groups. The only group is 1. Fails like `get`. */
   async catalog(options: RequestOptions = NO_OPTIONS): Promise<Catalog> {
     REQUEST_OPTIONS.check("catalog", options);
     return this.#submit(catalogCall(), options) as Promise<CatalogReply>;
@@ -430,9 +644,13 @@ export class Client extends KeyValueClient {
     return { version };
   }
 
+  // Upholds C4.
   /**
-   * Closes the client. Writes that were already sent fail with OUTCOME_UNKNOWN. All other pending and future calls fail
-   * with CLOSED (C4). Resolves when the connections are closed. Repeated calls return the same promise.
+   * Closes the client, with its namespaces, watches and workers. Writes that were already sent fail with
+   * OUTCOME_UNKNOWN. All other pending and future calls fail with CLOSED. Resolves when the connections are closed, and
+   * is safe to repeat.
+   *
+   * Release locks and close workers first: otherwise others wait until their leases expire.
    */
   close(): Promise<void> {
     this.#shared.closing.abort();
@@ -440,6 +658,7 @@ export class Client extends KeyValueClient {
     return this.#channel.close();
   }
 
+  /** Closes the client at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

@@ -11,10 +11,21 @@ import { unavailable } from "./requests/outcome.js";
  * Connects to a cluster. Resolves once one node has accepted the connection and the other endpoints have had a moment
  * to confirm that they belong to the same cluster. A leader is not required, because a cluster without a leader still
  * serves serializable gets. If `signal` aborts, the promise rejects with the signal's reason.
+ *
+ * Close the client when you are done, or it keeps the process alive.
  * @throws {RaftKvError} INVALID_ARGUMENT; UNAVAILABLE if no endpoint answered within `timeoutMs`; WRONG_CLUSTER,
  * UNSUPPORTED_VERSION or TLS_FAILED if every endpoint failed permanently; MIXED_CLUSTERS if the endpoints belong to
  * different clusters and `clusterId` is not set; LOGIN_FAILED if the password is wrong. If no leader is available to
  * check the password, the first request fails with LOGIN_FAILED instead.
+ * @example
+ * ```ts
+ * import { connect } from "raftkv";
+ *
+ * const client = await connect({ endpoints: ["127.0.0.1:7401", "127.0.0.1:7402", "127.0.0.1:7403"] });
+ * await client.put("greeting", "hello");
+ * console.log((await client.get("greeting"))?.text());
+ * await client.close();
+ * ```
  */
 export function connect(options: GivenConnectOptions): Promise<Client> {
   return connectOnly(options, () => null, { waitsForPassword: true });

@@ -18,13 +18,29 @@ export interface DurableStreams extends AsyncDisposable {
   readonly fetch: (request: Request) => Promise<Response>;
   /** The plugin for Fastify's `register`. Its prefix must equal `basePath`. It closes the handler with the app. */
   readonly fastify: (instance: object) => Promise<void>;
-  /** Ends the live reads and stops sweeping. Later requests get 503, except a producer's appends. The client stays open. */
+  /**
+   * Ends the live reads, stops sweeping, and resolves when the producers' appends in progress have their answers. Later
+   * requests get 503, except preflights and a producer's appends, which are served for as long as the client is open.
+   * The client stays open.
+   */
   close(): Promise<void>;
 }
 
 /**
- * Serves the Durable Streams protocol. All state is in the cluster, so any number of handlers can serve the same streams.
+ * Serves the Durable Streams protocol. All state is in the cluster, so any number of handlers can serve the same
+ * streams.
  * @throws {RaftKvError} INVALID_ARGUMENT.
+ * @example
+ * ```ts
+ * import { createServer } from "node:http";
+ * import { durableStreams } from "raftkv/http";
+ *
+ * const streams = durableStreams(client, {
+ *   basePath: "/streams",
+ *   authorize: (_request, { path, writes }) => path.startsWith("public/") && !writes,
+ * });
+ * createServer(streams.node).listen(8080, "127.0.0.1");
+ * ```
  */
 export function durableStreams<Original = IncomingMessage | Request>(
   client: Client,

@@ -9,14 +9,30 @@ export interface StreamAccess {
   readonly writes: boolean;
 }
 
+/** The options of `durableStreams`. */
 export interface DurableStreamsOptions<Original = IncomingMessage | Request> {
-  /** Returns true to allow a request. Any other result gives 403. `request` is the object that the handler was given. */
+  /**
+   * Returns true, or a promise of it, to allow a request. Any other result gives 403, and an exception gives 500.
+   * `request` is the object that `node` or `fetch` was given, or Fastify's request.
+   *
+   * Anonymous requests reach it too, so check for a user before you compare the path with the user's name. CORS
+   * preflights are answered without it.
+   */
   authorize(this: void, request: Original, access: StreamAccess): boolean | Promise<boolean>;
-  /** The part of the URL's path that precedes a stream's path, including Express's mount path. Defaults to `/`. */
+  /**
+   * The part of the URL's path that precedes a stream's path, including Express's mount path. Defaults to `/`. Under
+   * Fastify it must equal the plugin's whole prefix, or the start fails with INVALID_ARGUMENT.
+   */
   readonly basePath?: string | undefined;
-  /** Other origins whose pages may use the streams, such as `https://app.example.com`. */
+  /**
+   * Other origins whose pages may use the streams, with cookies, such as `https://app.example.com` or
+   * `capacitor://localhost`. There are no wildcards. By default there are none.
+   */
   readonly origins?: readonly string[] | undefined;
-  /** How long a live read stays silent before it gets a 204 or a keep-alive comment. Defaults to 15,000. */
+  /**
+   * How long a live read stays silent. A long poll then gets 204, and server-sent events get a keep-alive comment.
+   * Defaults to 15,000.
+   */
   readonly idleMs?: number | undefined;
 }
 

@@ -7,6 +7,7 @@ import type { Protocol, Service } from "./service/service.js";
 
 /** A node that runs in this process. */
 export interface RunningNode {
+  /** The node's name as a member. */
   readonly name: string;
   /** The `HOST:PORT` address for clients and HTTP requests. */
   readonly endpoint: string;

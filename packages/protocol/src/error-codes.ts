@@ -380,6 +380,7 @@ export const ERRORS = {
   },
 } as const satisfies Record<string, ErrorKind>;
 
+/** The `code` of a RaftKvError, which is a key of {@link ERRORS}. */
 export type ErrorCode = keyof typeof ERRORS;
 
 /** The codes that a node can send. The others originate in the client. */

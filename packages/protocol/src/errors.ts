@@ -1,17 +1,21 @@
 import { kindOfErrorCode } from "./error-codes.js";
 import type { ErrorCode } from "./error-codes.js";
 
-/** The leader according to one node. If two hints differ, the one with the higher term is newer (Raft paper, §5.2). */
+/** The leader according to one node. If two hints differ, the one with the higher term is newer. */
 export interface LeaderHint {
+  /** The leader's name as a member. */
   readonly name: string;
   /** The leader's client address, `host:port`. */
   readonly address: string;
+  /** The Raft term in which it leads. */
   readonly term: number;
 }
 
 /** One endpoint's response or failure, in an error that involves several endpoints. */
 export interface EndpointReport {
+  /** The endpoint's `host:port`. */
   readonly address: string;
+  /** Its answer, or why it gave none. */
   readonly said: string;
 }
 
@@ -20,20 +24,29 @@ export interface EndpointReport {
  * become null or empty.
  */
 export interface ErrorFacts {
+  /** The current leader. */
   readonly leader?: LeaderHint | null;
   /** How long to wait before retrying. */
   readonly retryAfterMs?: number | null;
   /** The limit that was exceeded, in the unit that the message names. */
   readonly limit?: number | null;
+  /** The oldest revision that can still be read. */
   readonly floor?: number | null;
+  /** The latest revision, or that of a write whose outcome is unknown. */
   readonly revision?: number | null;
+  /** The id of the missing lease. */
   readonly lease?: number | null;
+  /** The catalog's version. */
   readonly version?: number | null;
+  /** The stream's next sequence number, or its oldest retained one. */
   readonly nextSeq?: number | null | undefined;
+  /** The stream's fence. */
   readonly fence?: string | null | undefined;
+  /** The response or failure of each endpoint. */
   readonly endpoints?: readonly EndpointReport[];
   /** Overrides the code's default in `ERRORS`. */
   readonly retryable?: boolean;
+  /** The error that has led to this one. */
   readonly cause?: unknown;
 }
 
@@ -41,19 +54,41 @@ export interface ErrorFacts {
 const IS_RAFTKV_ERROR = Symbol.for("raftkv.RaftKvError");
 const IS_PROTOCOL_ERROR = Symbol.for("raftkv.ProtocolError");
 
-/** An operational error. Match on `code`, never on the message. */
+/**
+ * The error with which the library's calls fail, unless you abort them with a signal. Match on `code`, never on the
+ * message. `instanceof` works even if your program loads several copies of the library.
+ * @example
+ * ```ts
+ * import { RaftKvError } from "raftkv";
+ *
+ * try {
+ *   await client.increment("visits");
+ * } catch (error) {
+ *   if (!(error instanceof RaftKvError) || error.code !== "OUTCOME_UNKNOWN") throw error;
+ *   console.log("the visit may or may not have been counted");
+ * }
+ * ```
+ */
 export class RaftKvError extends Error {
+  /** The name of the error's class. */
   override readonly name: string = "RaftKvError";
+  /** The cause, such as "TIMEOUT". {@link ERRORS} has the meaning of each code. */
   readonly code: ErrorCode;
   /** Whether the same request may succeed if it is sent again, with no risk of applying it twice. */
   readonly retryable: boolean;
-  /** False only for OUTCOME_UNKNOWN, where the request may have been applied or may still be (C1). */
+  // Upholds C1.
+  /**
+   * False for OUTCOME_UNKNOWN, where the request may have been applied or may still be, and for LOCK_LOST, where the
+   * work has run. Every other error means that the request had no effect.
+   */
   readonly outcomeKnown: boolean;
   /** The exit code of the CLI. */
   readonly exitCode: number;
   /** The current leader, if the node that rejected the request knew it. */
   readonly leader: LeaderHint | null;
+  /** How long to wait before trying again, if the node has said so. */
   readonly retryAfterMs: number | null;
+  /** The limit that was exceeded, in the unit that the message names. */
   readonly limit: number | null;
   /** For COMPACTED, the oldest revision that can still be read. */
   readonly floor: number | null;
@@ -70,6 +105,7 @@ export class RaftKvError extends Error {
   /** The response or failure of each endpoint. It is empty unless the error involves all endpoints. */
   readonly endpoints: readonly EndpointReport[];
 
+  /** Creates an error, for example for a test's fake client. */
   constructor(code: ErrorCode, message: string, facts: ErrorFacts = {}) {
     super(message, facts.cause === undefined ? undefined : { cause: facts.cause });
     const kind = kindOfErrorCode(code);
@@ -98,10 +134,15 @@ export class RaftKvError extends Error {
   }
 }
 
-/** The peer violated the protocol. The connection must be closed, because later data cannot be trusted. */
+/**
+ * The other side has sent something that violates the protocol. Its `code` is PROTOCOL. The connection is closed,
+ * because later data cannot be trusted.
+ */
 export class ProtocolError extends RaftKvError {
+  /** Always "ProtocolError". */
   override readonly name = "ProtocolError";
 
+  /** Creates an error with the code PROTOCOL. */
   constructor(message: string, cause?: unknown) {
     super("PROTOCOL", message, { cause });
   }

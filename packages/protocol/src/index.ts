@@ -11,7 +11,13 @@ export {
   type ErrorCode,
   type WireErrorCode,
 } from "./error-codes.js";
-export { ProtocolError, RaftKvError, type EndpointReport, type LeaderHint } from "./errors.js";
+export {
+  ProtocolError,
+  RaftKvError,
+  type EndpointReport,
+  type ErrorFacts,
+  type LeaderHint,
+} from "./errors.js";
 export { HEAD_BYTES_MAX, withHead, type PackedFrame } from "./wire/frame-writer.js";
 export { ownBytes } from "./wire/own-bytes.js";
 export { LinkProgress } from "./link-progress.js";

@@ -4,13 +4,15 @@ import type { KeyRange } from "@raftkv/base";
 
 export type { KeyRange };
 
+/** How a condition compares a key's property with its operand. */
 export type CompareRelation = "=" | "!=" | "<" | ">";
+/** The numeric property that a condition tests. "create" and "mod" are the key's two revisions. */
 export type CompareNumberTarget = "version" | "create" | "mod" | "lease";
 export type CompareTarget = "value" | CompareNumberTarget;
 
 /**
- * A condition that must hold for every key in the range. If the range has no keys, a numeric target counts as 0, and a
- * comparison of the value fails.
+ * A condition for a transaction's `if`, from `compare`. It must hold for every key in the range. If the range has no
+ * keys, a numeric target counts as 0, and a comparison of the value fails.
  */
 export type Compare =
   | {
@@ -128,9 +130,11 @@ export type TxnOp = TxnPut | TxnDelete | TxnGet | NestedTxn | TxnIncrement | Txn
 export interface RouteChange {
   /** The id of an existing route, or 0 for a new one. */
   readonly routeId: number;
+  /** The first key of the route's range. */
   readonly start: Uint8Array;
-  /** Null means no upper bound. */
+  /** The key before which the range ends. Null means no upper bound. */
   readonly end: Uint8Array | null;
+  /** The Raft group that holds the range. */
   readonly groupId: number;
 }
 
@@ -138,8 +142,9 @@ export interface RouteChange {
 export interface StreamSettings {
   /** The leader trims records that are older than this. */
   readonly keepMs: number;
-  /** The leader trims whole chunks to stay within this size, but never trims the newest chunk. */
+  /** The leader trims whole batches to stay within this size, but never trims the newest one. */
   readonly keepBytes: number;
+  /** The leader trims the oldest records to keep this many. */
   readonly keepRecords: number;
   /** The leader deletes the stream once it has been empty for this long. */
   readonly deleteEmptyMs: number;
@@ -147,14 +152,17 @@ export interface StreamSettings {
   readonly requireFence: boolean;
 }
 
+/** A stream's state and settings, with its name and fence as bytes. */
 export interface StreamInfo extends StreamSettings {
+  /** The stream's name. */
   readonly name: Uint8Array;
   /** An id that differs from that of every earlier stream with this name. */
   readonly id: number;
   /** The sequence number of the oldest retained record, or `next` if the stream is empty. */
   readonly first: number;
+  /** The sequence number that the next record will get. */
   readonly next: number;
-  /** The encoded size of the retained records, including any trimmed records in the oldest chunk. */
+  /** The encoded size of the retained records, including any trimmed records in the oldest batch. */
   readonly bytes: number;
   /** The timestamp of the oldest record, or 0 if the stream is empty. */
   readonly firstTimestampMs: number;
@@ -187,21 +195,25 @@ export interface StreamSeek {
 
 /** A role's access to a range of keys. */
 export interface Permission {
+  /** What the role may do. */
   readonly access: "read" | "write" | "readwrite" | "append";
+  /** The keys that it may do this with. */
   readonly range: KeyRange;
 }
 
 /** Who made a change. */
 export interface Author {
+  // Upholds A10.
   /**
    * "client", or the cluster's own reason: a key or lease expired, or a stream was trimmed. It is "hidden" if another
-   * user made the change and the reader is not root (A10).
+   * user made the change and the reader is not root.
    */
   readonly kind: "client" | "expiry" | "leaseExpiry" | "streamUpkeep" | "hidden";
   /** The user, if the client had logged in. */
   readonly user: string | null;
   /** The name that the client gave itself. It is null, like the address, if the cluster does not know the client. */
   readonly client: string | null;
+  /** The client's address. */
   readonly address: string | null;
 }
 

@@ -8,6 +8,7 @@ import type { Direction, Quality } from "./proxy/link.js";
 
 /** A way to the cluster that a test can break. Its faults affect only the clients that use its endpoints. */
 export interface TestLink {
+  /** The addresses to pass to `connect`, so that the client uses this link. */
   readonly endpoints: readonly string[];
   /** Lets nothing pass. Connections stay open, as in a network outage. */
   cut(): void;
@@ -19,6 +20,7 @@ export interface TestLink {
   heal(): void;
 }
 
+/** A test cluster to which clients can connect through links that a test can break. */
 export interface LinkedCluster extends TestCluster {
   /** Opens a new link, which closes with the cluster. */
   link(): Promise<TestLink>;
@@ -47,6 +49,16 @@ function controlsOf(links: readonly Link[], endpoints: readonly string[]): TestL
 /**
  * Starts a test cluster that has links. A client dials the addresses that the nodes advertise, and would so get round
  * its link. These nodes therefore advertise a dead end, and each client is left with the endpoints that it was given.
+ * @example
+ * ```ts
+ * import { connect } from "raftkv";
+ * import { startLinkedCluster } from "raftkv/testing";
+ *
+ * const cluster = await startLinkedCluster();
+ * const link = await cluster.link();
+ * const client = await connect({ endpoints: link.endpoints });
+ * link.cut(); // an outage for this client alone
+ * ```
  */
 export async function startLinkedCluster(options: TestClusterOptions = {}): Promise<LinkedCluster> {
   const deadEnd = await Listener.open((socket) => socket.destroy());

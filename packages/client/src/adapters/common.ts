@@ -4,6 +4,7 @@ import { invalid } from "../base/invalid.js";
 import type { Client } from "../client.js";
 import { OptionNames } from "../options/option-names.js";
 
+/** The options that every adapter takes. With users, the client needs `readwrite` on the prefix. */
 export interface AdapterOptions {
   /** The start of every key that the adapter writes, such as "sessions/". */
   readonly prefix: string;

@@ -21,17 +21,35 @@ interface Limiter {
   readonly routeInfo?: { readonly method?: string | string[]; readonly url?: string };
 }
 
-type HitsCallback = (error: Error | null, result?: { current: number; ttl: number }) => void;
+/** Receives a caller's hits in the current window as `current`, and the milliseconds until its end as `ttl`. */
+export type HitsCallback = (error: Error | null, result?: { current: number; ttl: number }) => void;
 
-/** The methods that @fastify/rate-limit calls. */
-interface FastifyStore {
+/** The methods that `@fastify/rate-limit` calls. */
+export interface FastifyStore {
+  /** Counts a request of the caller. */
   incr(caller: string, callback: HitsCallback, windowMs: number): void;
+  /** Reports the caller's hits without counting one. */
   read(caller: string, callback: HitsCallback, windowMs: number): void;
+  /** Takes one of the caller's hits back. */
   decr(caller: string, callback: HitsCallback, windowMs: number): void;
+  /** Returns the store for a route that has its own limit. */
   child(limiter: object): FastifyStore;
 }
 
-/** Creates the class that @fastify/rate-limit takes as its `store`. @throws {RaftKvError} INVALID_ARGUMENT. */
+/**
+ * Creates the class that `@fastify/rate-limit` takes as its `store`, so that all copies of a service share one limit.
+ * Each registration of the plugin needs its own.
+ * @throws {RaftKvError} INVALID_ARGUMENT.
+ * @example
+ * ```ts
+ * import rateLimit from "@fastify/rate-limit";
+ * import fastify from "fastify";
+ * import { fastifyRateLimitStore } from "raftkv/adapters";
+ *
+ * const store = fastifyRateLimitStore(client, { prefix: "limits/" });
+ * await fastify().register(rateLimit, { max: 100, timeWindow: 60_000, store });
+ * ```
+ */
 export function fastifyRateLimitStore(
   client: Client,
   options: AdapterOptions,

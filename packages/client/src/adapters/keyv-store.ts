@@ -6,14 +6,25 @@ import type { AdapterOptions } from "./common.js";
 /** The number of keys that `clear` deletes at a time, if it cannot delete their range. */
 const PAGE_KEYS = 1_000;
 
-/** Creates a store for one instance of Keyv 5 or 6. @throws {RaftKvError} INVALID_ARGUMENT. */
+/**
+ * Creates a store for one instance of Keyv 5 or 6.
+ * @throws {RaftKvError} INVALID_ARGUMENT.
+ * @example
+ * ```ts
+ * import { Keyv } from "keyv";
+ * import { keyvStore } from "raftkv/adapters";
+ *
+ * const cache = new Keyv({ store: keyvStore(client, { prefix: "cache/" }) });
+ * await cache.set("EUR", 1.08, 60_000); // expires after a minute
+ * ```
+ */
 export function keyvStore(client: Client, options: AdapterOptions): KeyvStore {
   return new KeyvStore(client, checkArguments("keyvStore", client, options));
 }
 
 /**
- * Keyv 5's `KeyvStoreAdapter`. Keyv 6 leaves namespaces to such a store only if it has all of the methods for single and
- * for many keys. The store has no `disconnect`, because the client belongs to the caller.
+ * The store that {@link keyvStore} creates. Keyv calls its methods. It has no `disconnect`, because the client belongs
+ * to you.
  */
 export class KeyvStore {
   /** Keyv 5 iterates only over the dialects that it knows. */
@@ -23,7 +34,7 @@ export class KeyvStore {
   readonly #client: Client;
   readonly #prefix: string;
 
-  /** Use `keyvStore`. */
+  /** @internal Keyv 6 leaves namespaces to a store only if it has all of the methods for single and for many keys. */
   constructor(client: Client, prefix: string) {
     this.#client = client;
     this.#prefix = prefix;
@@ -34,10 +45,15 @@ export class KeyvStore {
     return this;
   }
 
+  /** Returns the stored text, or undefined if the key is missing. */
   async get<Value>(name: string): Promise<Value | undefined> {
     return (await this.#client.get(this.#keyOf(name)))?.text() as Value | undefined;
   }
 
+  /**
+   * Stores a string. Any other value fails with INVALID_VALUE, so Keyv's serializer must return one, as the default
+   * does. A value whose TTL is above ten years is stored without a TTL.
+   */
   async set(name: string, value: unknown, ttlMs?: number): Promise<boolean> {
     if (typeof value !== "string")
       throw new RaftKvError("INVALID_VALUE", "keyvStore() stores strings: Keyv's serializer must return one");
@@ -46,34 +62,43 @@ export class KeyvStore {
     return true;
   }
 
-  /** An expired key exists until the leader deletes it, so this method asks for the remaining time. */
+  /** Returns whether the key exists and has not expired. */
   async has(name: string): Promise<boolean> {
+    // An expired key exists until the leader deletes it, so this asks for the remaining time.
     const life = await this.#client.timeToLive(this.#keyOf(name));
     return life !== null && life.remainingMs !== 0;
   }
 
+  /** Deletes a key, and returns whether it existed. */
   async delete(name: string): Promise<boolean> {
     return (await this.#client.delete(this.#keyOf(name))).deleted > 0;
   }
 
+  /** Reads several keys, each with its own request. */
   async getMany<Value>(names: readonly string[]): Promise<(Value | undefined)[]> {
     return Promise.all(names.map((name) => this.get<Value>(name)));
   }
 
+  /** Stores several values, each with its own write. */
   // oxlint-disable-next-line typescript/no-explicit-any -- Keyv 5 declares void, but passes the booleans on to its caller
   async setMany(entries: readonly { key: string; value: unknown; ttl?: number }[]): Promise<any> {
     return Promise.all(entries.map(({ key, value, ttl }) => this.set(key, value, ttl)));
   }
 
+  /** Returns for each key whether it exists and has not expired. */
   async hasMany(names: readonly string[]): Promise<boolean[]> {
     return Promise.all(names.map((name) => this.has(name)));
   }
 
-  /** Returns whether all of the keys existed. */
+  /** Deletes several keys, and returns whether all of them existed. */
   async deleteMany(names: readonly string[]): Promise<boolean> {
     return (await Promise.all(names.map((name) => this.delete(name)))).every(Boolean);
   }
 
+  /**
+   * Deletes all keys of the namespace. That is one deletion, unless the namespace contains a stream or more keys than
+   * `--max-range-delete-keys`. It then deletes the keys in pages, which is not atomic.
+   */
   async clear(): Promise<void> {
     const keys = { prefix: this.#keyOf("") };
     try {
@@ -88,6 +113,7 @@ export class KeyvStore {
     }
   }
 
+  /** Yields the name and the stored text of each key in the namespace. */
   async *iterator<Value>(): AsyncGenerator<(string | Awaited<Value>)[], void> {
     const prefix = this.#keyOf("");
     for await (const kv of this.#client.range({ prefix }, { skipStreams: true }))

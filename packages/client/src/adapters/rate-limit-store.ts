@@ -14,15 +14,22 @@ const RECHECK_MS = 1_000;
 const BLOCKED_MAX = 10_000;
 
 /** The options of express-rate-limit that affect the store. */
-interface Limiter {
+export interface Limiter {
+  /** The length of a window. */
   readonly windowMs: number;
+  /** The number of requests that a caller may make in a window, or a function that computes it. */
   readonly limit: unknown;
+  /** Whether the limiter takes back the hits of failed requests. */
   readonly skipFailedRequests?: boolean;
+  /** Whether the limiter takes back the hits of successful requests. */
   readonly skipSuccessfulRequests?: boolean;
 }
 
-interface Hits {
+/** A caller's requests in the current window. */
+export interface Hits {
+  /** Their number, on all copies of the service together. */
   totalHits: number;
+  /** The end of the window. */
   resetTime: Date;
 }
 
@@ -33,13 +40,29 @@ interface BlockedCaller {
   isStillOver: Promise<boolean>;
 }
 
-/** Creates a store for one limiter of express-rate-limit. @throws {RaftKvError} INVALID_ARGUMENT. */
+/**
+ * Creates a store for one limiter of express-rate-limit, so that all copies of a service share its limit.
+ * @throws {RaftKvError} INVALID_ARGUMENT.
+ * @example
+ * ```ts
+ * import express from "express";
+ * import { rateLimit } from "express-rate-limit";
+ * import { rateLimitStore } from "raftkv/adapters";
+ *
+ * const store = rateLimitStore(client, { prefix: "limits/" });
+ * express().use(rateLimit({ windowMs: 60_000, limit: 100, store }));
+ * ```
+ */
 export function rateLimitStore(client: Client, options: AdapterOptions): RateLimitStore {
   return new RateLimitStore(client, checkArguments("rateLimitStore", client, options));
 }
 
-/** express-rate-limit's `Store`. Windows are numbered from 1970, so all copies agree on them without a request. */
+/**
+ * express-rate-limit's `Store`. Windows are numbered from 1970, so all copies agree on them without a request. It has
+ * no `resetAll`: delete the prefix instead.
+ */
 export class RateLimitStore {
+  /** The start of every key that the store writes. */
   readonly prefix: string;
   readonly #client: Client;
   readonly #blockedByKey = new Map<string, BlockedCaller>();
@@ -50,12 +73,13 @@ export class RateLimitStore {
   /** The window of this copy's latest hit. */
   #latestWindow = NaN;
 
-  /** Use `rateLimitStore`. */
+  /** @internal Use `rateLimitStore`. */
   constructor(client: Client, prefix: string) {
     this.#client = client;
     this.prefix = prefix;
   }
 
+  /** Takes the limiter's options. express-rate-limit calls this first. */
   init({ limit, skipFailedRequests, skipSuccessfulRequests, windowMs }: Limiter): void {
     this.#windowMs = windowMs;
     // A caller can get back under the limit if hits are taken back, or if a function computes the limit.
@@ -64,6 +88,7 @@ export class RateLimitStore {
     this.#blockAbove = staysOverLimit && limit > 0 ? limit : Infinity;
   }
 
+  /** Counts a request of the caller. */
   async increment(caller: string): Promise<Hits> {
     const { key, resetTime, window } = this.#counterOf(caller);
     if (window !== this.#latestWindow) this.#blockedByKey.clear();
@@ -80,25 +105,27 @@ export class RateLimitStore {
     return { totalHits, resetTime };
   }
 
-  /** express-rate-limit calls this method only before the `resetTime` of the hit that it takes back. */
+  /** Takes one of the caller's hits in the current window back. */
   async decrement(caller: string): Promise<void> {
     const { key, window } = this.#counterOf(caller);
-    // The window may have ended since the library looked at the clock.
+    // express-rate-limit calls this only before the hit's `resetTime`, but the window may have ended since it looked.
     if (window !== this.#latestWindow) return;
     this.#blockedByKey.delete(key);
     // The compare also fails for a missing key, so a counter that was reset neither returns nor becomes negative.
     await this.#client.txn().if(compare(key).value.notEquals("0")).then(increment(key, -1)).commit();
   }
 
+  /** Returns the caller's hits in the current window, or undefined if there are none. */
   async get(caller: string): Promise<Hits | undefined> {
     const { key, resetTime } = this.#counterOf(caller);
     const kv = await this.#client.get(key);
     return kv === null ? undefined : { totalHits: Number(kv.text()), resetTime };
   }
 
-  /** Deletes the caller's counters of all windows, because another copy's clock may be in another window. */
+  /** Deletes the caller's counters of all windows. It takes effect on the other copies within a second. */
   async resetKey(caller: string): Promise<void> {
     const { key, prefix } = this.#counterOf(caller);
+    // Another copy's clock may be in another window.
     await this.#client.delete({ prefix });
     this.#blockedByKey.delete(key);
   }

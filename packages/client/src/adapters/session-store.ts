@@ -9,10 +9,11 @@ import { decodeJson, encodeJson } from "../model/schema.js";
 import { checkArguments, digest, toTtlSeconds } from "./common.js";
 import type { AdapterOptions } from "./common.js";
 
+/** The options of {@link sessionStore}. */
 export interface SessionStoreOptions<Base extends object = object> extends AdapterOptions {
   /**
-   * The module express-session or @fastify/session. The store extends its `Store` class, which Fastify's types declare
-   * as an instance.
+   * The module express-session or `@fastify/session`. The store extends its `Store` class, which Fastify's types
+   * declare as an instance.
    */
   readonly session: { readonly Store: (abstract new () => Base) | { readonly destroy: unknown } };
   /** How long an unused session lasts if its cookie has no `maxAge`. Defaults to one day. */
@@ -22,24 +23,40 @@ export interface SessionStoreOptions<Base extends object = object> extends Adapt
 /** @fastify/session keeps a session's id when it regenerates the session, and changes the generation in this field. */
 const METADATA = "__fastifySessionMetadata";
 
-interface SessionData {
+/** The part of a session that the store looks at. All of the session is stored, as unencrypted JSON. */
+export interface SessionData {
+  /** The session's cookie, whose lifetime becomes the key's TTL. */
   readonly cookie: { readonly originalMaxAge?: number | null; expires?: Date | string | null | undefined };
+  /** @internal */
   readonly [METADATA]?: { readonly generation: string };
 }
 
-type Done = (error?: unknown) => void;
+/** Called when a store's method has finished, with its error if it has failed. */
+export type Done = (error?: unknown) => void;
 
-/** The methods that the store adds to the library's `Store`. */
+/**
+ * The methods that the store adds to the library's `Store`. It has no `all`, `length` or `clear`: count or delete the
+ * prefix instead.
+ */
 export interface SessionStore {
+  /** Loads a session, or reports null if it is missing or has expired. */
   // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- the caller knows the type of its sessions
   get<Data>(id: string, callback: (error: unknown, session?: Data | null) => void): void;
+  /**
+   * Saves a session. It has no effect if this session object was loaded or saved before, and has since been deleted.
+   */
   set(id: string, session: SessionData, callback?: Done): void;
+  /** Renews a session's lifetime, unless the session has been deleted. */
   touch(id: string, session: SessionData, callback?: Done): void;
+  /** Deletes a session, for all copies of the service at once. */
   destroy(id: string, callback?: Done): void;
 }
 
-interface FastifySessionStore extends SessionStore {
-  /** @fastify/session saves with this method. It reports the code ENOENT if the stored session has another generation. */
+/** A session store with the further method that `@fastify/session` needs. */
+export interface FastifySessionStore extends SessionStore {
+  /**
+   * `@fastify/session` saves with this method. It reports the code ENOENT if the stored session has another generation.
+   */
   compareAndSet(id: string, generation: string, session: SessionData, callback?: Done): void;
 }
 
@@ -60,7 +77,19 @@ const DRIFT_MS_MAX = 1_000;
 /** A session is stored this much longer than its lifetime, so that the requests within that time need not renew it. */
 const SPARE = { share: 0.01, msMax: 60_000 };
 
-/** Creates a store for express-session or @fastify/session. @throws {RaftKvError} INVALID_ARGUMENT. */
+/**
+ * Creates a store for express-session or `@fastify/session`, so that all copies of a service share their sessions.
+ * @throws {RaftKvError} INVALID_ARGUMENT.
+ * @example
+ * ```ts
+ * import express from "express";
+ * import session from "express-session";
+ * import { sessionStore } from "raftkv/adapters";
+ *
+ * const store = sessionStore(client, { prefix: "sessions/", session });
+ * express().use(session({ store, secret: "change me", resave: false, saveUninitialized: false }));
+ * ```
+ */
 export function sessionStore<Base extends object>(
   client: Client,
   options: SessionStoreOptions<Base>,

@@ -12,14 +12,18 @@ import { REQUEST_NAMES, REQUEST_OPTIONS } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
 import { toName, toPassword } from "../options/credentials.js";
 
+/** What a role may do with a range of keys. "append" is for appending to streams. */
 export type Access = Permission["access"];
 
+/** The state of authentication in the cluster. */
 export interface AuthStatus {
+  /** Whether clients must log in. */
   readonly enabled: boolean;
   /** Increases with every change to users or roles. */
   readonly authRevision: number;
 }
 
+/** The options of `auth.enable`. */
 export interface EnableAuthOptions extends RequestOptions {
   /** Enables authentication even though the members communicate over a network without TLS. */
   readonly force?: boolean | undefined;
@@ -37,7 +41,7 @@ export class Auth {
   readonly #submit: (call: Call, options: RequestOptions) => Promise<unknown>;
   readonly #namespace: Namespace | null;
 
-  /** Use `client.auth`. */
+  /** @internal Use `client.auth`. */
   constructor(
     submit: (call: Call, options: RequestOptions) => Promise<unknown>,
     namespace: Namespace | null,
@@ -54,6 +58,7 @@ export class Auth {
     return this.#submit(WHOAMI_CALL, options) as Promise<string | null>;
   }
 
+  /** Tells whether authentication is enabled. */
   async status(options: RequestOptions = NO_OPTIONS): Promise<AuthStatus> {
     const { authRevision, enabled } = await this.#query("status", { kind: "status" }, options);
     return { enabled, authRevision };
@@ -68,6 +73,7 @@ export class Auth {
     await this.#submit(authChangeCall({ kind: "enable", force: options.force === true }), options);
   }
 
+  /** Disables authentication, so that every client may do everything. Users and roles are kept. */
   async disable(options: RequestOptions = NO_OPTIONS): Promise<void> {
     await this.#change("disable", { kind: "disable" }, options);
   }
@@ -86,7 +92,10 @@ export class Auth {
     await this.#change("setPassword", { kind: "userPassword", ...withPassword(name, password) }, options);
   }
 
-  /** @throws {RaftKvError} USER_NOT_FOUND, ROOT_NEEDED. */
+  /**
+   * Deletes a user.
+   * @throws {RaftKvError} USER_NOT_FOUND, ROOT_NEEDED.
+   */
   async deleteUser(name: string, options: RequestOptions = NO_OPTIONS): Promise<void> {
     await this.#change("deleteUser", { kind: "userDelete", name: toName("user", name) }, options);
   }
@@ -96,21 +105,31 @@ export class Auth {
     await this.#change("grant", { kind: "userGrant", ...withRole(user, role) }, options);
   }
 
-  /** @throws {RaftKvError} USER_NOT_FOUND, NOT_GRANTED, ROOT_NEEDED. */
+  /**
+   * Takes a role away from a user.
+   * @throws {RaftKvError} USER_NOT_FOUND, NOT_GRANTED, ROOT_NEEDED.
+   */
   async revoke(user: string, role: string, options: RequestOptions = NO_OPTIONS): Promise<void> {
     await this.#change("revoke", { kind: "userRevoke", ...withRole(user, role) }, options);
   }
 
+  /** Lists all users, sorted by name. */
   async users(options: RequestOptions = NO_OPTIONS): Promise<readonly UserInfo[]> {
     return (await this.#query("users", { kind: "users" }, options)).users;
   }
 
-  /** @throws {RaftKvError} USER_NOT_FOUND. */
+  /**
+   * Returns a user with its roles.
+   * @throws {RaftKvError} USER_NOT_FOUND.
+   */
   async user(name: string, options: RequestOptions = NO_OPTIONS): Promise<UserInfo> {
     return first((await this.#query("user", { kind: "user", name: toName("user", name) }, options)).users);
   }
 
-  /** @throws {RaftKvError} ROLE_EXISTS. */
+  /**
+   * Adds a role without permissions. `allow` gives it some.
+   * @throws {RaftKvError} ROLE_EXISTS.
+   */
   async addRole(name: string, options: RequestOptions = NO_OPTIONS): Promise<void> {
     await this.#change("addRole", { kind: "roleAdd", name: toName("role", name) }, options);
   }
@@ -150,7 +169,10 @@ export class Auth {
     return (await this.#query("roles", { kind: "roles" }, options)).roles.map(copyRole);
   }
 
-  /** @throws {RaftKvError} ROLE_NOT_FOUND. */
+  /**
+   * Returns a role with its permissions.
+   * @throws {RaftKvError} ROLE_NOT_FOUND.
+   */
   async role(name: string, options: RequestOptions = NO_OPTIONS): Promise<RoleInfo> {
     const { roles } = await this.#query("role", { kind: "role", name: toName("role", name) }, options);
     return copyRole(first(roles));

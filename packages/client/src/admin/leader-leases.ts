@@ -10,6 +10,7 @@ import type { RequestOptions } from "../options/options.js";
 export { LEASE_MARGIN_PERCENT, LEASE_MARGIN_PERCENT_MAX } from "@raftkv/protocol";
 export type { LeaderLeaseSettings, LeaderLeases as LeaderLeasesStatus } from "@raftkv/protocol";
 
+/** The options of `leaderLeases.on`. */
 export interface LeaderLeasesOnOptions extends RequestOptions {
   /** The allowance for clock drift, as a percentage of the election timeout, from 1 to 90. Defaults to 20. */
   readonly marginPercent?: number | undefined;
@@ -25,7 +26,7 @@ const OTHER_OPTIONS = new OptionNames<RequestOptions>(REQUEST_NAMES, { ignores: 
 export class LeaderLeases {
   readonly #submit: (call: Call, options: RequestOptions) => Promise<unknown>;
 
-  /** Use `client.leaderLeases`. */
+  /** @internal Use `client.leaderLeases`. */
   constructor(submit: (call: Call, options: RequestOptions) => Promise<unknown>) {
     this.#submit = submit;
   }

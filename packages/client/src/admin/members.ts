@@ -7,6 +7,7 @@ import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
 import { REQUEST_NAMES, isLinearizable, toText } from "../options/options.js";
 import type { GetOptions, RequestOptions } from "../options/options.js";
 
+/** The options of `members.add`. */
 export interface AddMemberOptions extends RequestOptions {
   /** The `host:port` at which the other members reach the new member. */
   readonly peer: string;
@@ -16,14 +17,18 @@ export interface AddMemberOptions extends RequestOptions {
   readonly learner?: boolean | undefined;
 }
 
+/** The options of `members.promote` and `members.remove`. */
 export interface ForcibleOptions extends RequestOptions {
   /** Makes the change even if too few of the resulting voters are alive. Defaults to false. */
   readonly force?: boolean | undefined;
 }
 
+/** The options of `members.list`. */
 export type MemberListOptions = Pick<GetOptions, "consistency"> & RequestOptions;
-type UpdateOptions = RequestOptions & { readonly peer: string };
-type TransferOptions = RequestOptions & { readonly to?: string | undefined };
+/** The options of `members.update`. `peer` is the `host:port` at which the other members now reach the member. */
+export type UpdateMemberOptions = RequestOptions & { readonly peer: string };
+/** The options of `members.transferLeadership`. `to` is the name of the new leader. */
+export type TransferOptions = RequestOptions & { readonly to?: string | undefined };
 
 const LIST_OPTIONS = new OptionNames<MemberListOptions>(
   { ...REQUEST_NAMES, consistency: true },
@@ -38,7 +43,7 @@ const FORCIBLE_OPTIONS = new OptionNames<ForcibleOptions>(
   { ignores: ["peer", "witness", "learner"], mayBeCallback: true },
 );
 const REPLACE_OPTIONS = new OptionNames<RequestOptions>(REQUEST_NAMES);
-const UPDATE_OPTIONS = new OptionNames<UpdateOptions>(
+const UPDATE_OPTIONS = new OptionNames<UpdateMemberOptions>(
   { ...REQUEST_NAMES, peer: true },
   { ignores: ["force"] },
 );
@@ -55,14 +60,15 @@ const TRANSFER_OPTIONS = new OptionNames<TransferOptions>(
 export class Members {
   readonly #submit: (call: Call, options: RequestOptions) => Promise<unknown>;
 
-  /** Use `client.members`. */
+  /** @internal Use `client.members`. */
   constructor(submit: (call: Call, options: RequestOptions) => Promise<unknown>) {
     this.#submit = submit;
   }
 
   /**
-   * Lists the members with their liveness and lag, as seen by the leader. With `consistency: "serializable"` any node
-   * may answer, and liveness and lag are omitted. Fails like `get`.
+   * Lists the members with their liveness and lag, as seen by the leader. It waits for any membership change in
+   * progress to commit. With `consistency: "serializable"` any node may answer at once, and liveness and lag are
+   * omitted. Fails like `get`.
    */
   list(options: MemberListOptions = NO_OPTIONS): Promise<readonly MemberInfo[]> {
     let call: Call;
@@ -102,7 +108,7 @@ export class Members {
   }
 
   /** Changes a member's peer address. Fails like `put`, or with MEMBER_NOT_FOUND or MEMBER_EXISTS. */
-  async update(name: string, options: UpdateOptions): Promise<readonly MemberInfo[]> {
+  async update(name: string, options: UpdateMemberOptions): Promise<readonly MemberInfo[]> {
     UPDATE_OPTIONS.check("members.update", options, name);
     const peer = toText("peer", (options as typeof options | undefined)?.peer);
     return this.#change({ kind: "update", name: toText("name", name), peer }, options);

@@ -17,6 +17,7 @@ import { NO_OPTIONS } from "../options/option-names.js";
 import { REQUEST_OPTIONS, toCount, toText } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
 
+/** Whom a quota limits: a user, or the keys under a prefix. */
 export type QuotaTarget = { readonly user: string } | { readonly prefix: Bytes };
 
 /** A limit of null is lifted, and an absent one stays as it is. Sizes may have a unit, as in "1GiB". */
@@ -28,12 +29,18 @@ export type QuotaLimits = {
     | undefined;
 };
 
+/** The limits of a user or a prefix, and how much of them is used. */
 export interface Quota {
-  /** Either `user` or `prefix` is null. A prefix is a string unless it is not UTF-8. */
+  /** The user, or null for the quota of a prefix. */
   readonly user: string | null;
+  /** The prefix, or null for the quota of a user. It is a string unless it is not UTF-8. */
   readonly prefix: Bytes | null;
+  /** The limits that are set. */
   readonly limits: QuotaFigures;
-  /** A user's leases and streams, and its connections and watches at the fullest member, or a prefix's keys and bytes. */
+  /**
+   * A user's leases and streams, and its limited connections and watches at the fullest member, or a prefix's keys and
+   * bytes.
+   */
   readonly used: QuotaFigures;
   /** False if a `set` was cut short while it counted the prefix's keys. Repeat it to count the rest. */
   readonly isCounted: boolean;
@@ -44,7 +51,7 @@ export class Quotas {
   readonly #submit: Submit;
   readonly #prefix: Buffer;
 
-  /** Use `client.quotas`. */
+  /** @internal Use `client.quotas`. */
   constructor(submit: Submit, namespace: Namespace | null) {
     this.#submit = submit;
     this.#prefix = namespace?.prefix ?? Buffer.alloc(0);
@@ -54,6 +61,10 @@ export class Quotas {
    * Sets some limits of a user or a prefix. It resolves once the keys that the prefix holds already are counted, which
    * takes one request for every 5,000 keys or 4 MiB. `timeoutMs` limits each request.
    * @throws {RaftKvError} USER_NOT_FOUND, PERMISSION_DENIED, NOT_UPGRADED, and the errors of `put`.
+   * @example
+   * ```ts
+   * await client.quotas.set({ prefix: "shop/" }, { keys: 100_000, bytes: "1GiB" });
+   * ```
    */
   async set(target: QuotaTarget, limits: QuotaLimits, options: RequestOptions = NO_OPTIONS): Promise<void> {
     REQUEST_OPTIONS.check("quotas.set", options);

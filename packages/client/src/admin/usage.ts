@@ -9,12 +9,15 @@ import { OptionNames } from "../options/option-names.js";
 import { REQUEST_NAMES } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
 
+/** The options of `client.usage`. */
 export interface UsageOptions extends RequestOptions {
   /** Reads the whole history, and not a sample of 64 MiB. A large store then needs a long `timeoutMs`. */
   readonly exact?: boolean | undefined;
 }
 
+/** The space that the folders under a prefix take. */
 export interface Usage<Key extends Bytes = string> {
+  /** The revision that was measured. */
   readonly revision: number;
   /** True if the store was sampled, or if there were too many folders to count each in full. */
   readonly isEstimate: boolean;

@@ -8,7 +8,9 @@ import { WriteCall } from "./write-call.js";
 
 /** The result of an append. Its records have the sequence numbers in [first, next). */
 export interface AppendResult {
+  /** The sequence number of the first record. */
   readonly first: number;
+  /** The sequence number that follows the last record. */
   readonly next: number;
   /** The timestamp of the last record. */
   readonly timestampMs: number;

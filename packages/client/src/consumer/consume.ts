@@ -11,7 +11,10 @@ import type { RecordHandler } from "./consumer.js";
 
 /** Options for `Stream.consume`. `from` applies only if no position is stored yet, and `follow` defaults to true. */
 export interface StreamConsumeOptions extends Omit<StreamReadOptions, "limit" | "maxBytes" | "order"> {
-  /** The maximum number of waiting records that are handled in one transaction. Defaults to 1. */
+  /**
+   * The maximum number of waiting records that are handled in one transaction. Defaults to 1. A batch that the cluster
+   * rejects, for example as too large, is split.
+   */
   readonly batchSize?: number | undefined;
   /** If the handler takes longer than this for one record, a standby copy takes over. Defaults to 20,000 ms. */
   readonly takeOverMs?: number | undefined;

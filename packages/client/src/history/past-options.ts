@@ -6,7 +6,7 @@ import { OptionNames } from "../options/option-names.js";
 import type { RequestOptions } from "../options/options.js";
 import type { UndoProgress } from "./undo.js";
 
-/** A long call takes several requests, and `timeoutMs` applies to each. */
+/** The options of `client.history`. A long call takes several requests, and `timeoutMs` applies to each. */
 export interface HistoryOptions extends RequestOptions {
   /** Lists only the changes after this time. */
   readonly since?: Date | undefined;
@@ -22,29 +22,39 @@ export interface HistoryOptions extends RequestOptions {
   readonly fold?: boolean | undefined;
 }
 
+/** The options that `undo`, `undelete` and `revert` share. `timeoutMs` applies to each of their requests. */
 export interface UndoOptions extends RequestOptions {
-  /** Reverts the keys that can be reverted, even if others must be skipped. */
+  /**
+   * Reverts the keys that can be reverted, even if others must be skipped. Use it to repeat a call that has failed half
+   * way.
+   */
   readonly partial?: boolean | undefined;
   /** Only checks what would happen. */
   readonly dryRun?: boolean | undefined;
+  /** Called after each step of checking or reverting. */
   readonly onProgress?: ((progress: UndoProgress) => void) | undefined;
 }
 
+/** The options of `client.undo`. */
 export interface UndoRevisionOptions extends UndoOptions {
   /** Reverts only the revision's changes to this key or range. */
   readonly keys?: Bytes | Range | undefined;
 }
 
+/** The options of `client.undelete`. */
 export interface UndeleteOptions extends UndoOptions {
   /** Reverts only the deletions after this time. A range needs it, so that old deletions do not return by mistake. */
   readonly since?: Date | undefined;
-  /** Reverts only the deletions up to this time. */
+  /** Reverts only the deletions up to this time. It keeps a repeated call from reverting newer ones. */
   readonly until?: Date | undefined;
   /** Reverts only the deletions by this user, client name or address. */
   readonly by?: string | undefined;
 }
 
-/** `since`, `until` and `by` select puts as well as deletions. Either `since` or `fromRevision` is required. */
+/**
+ * The options of `client.revert`. `since`, `until` and `by` select puts as well as deletions. Either `since` or
+ * `fromRevision` is required.
+ */
 export interface RevertOptions extends UndeleteOptions {
   /** The first revision to revert, in place of `since`. */
   readonly fromRevision?: number | undefined;

@@ -66,18 +66,23 @@ const PREVIEW_BYTES_MAX = 16 * 1024 * 1024;
 
 /** An entry holds one revision's changes to the requested keys. */
 export interface HistoryEntry<K extends Bytes = Bytes> {
+  /** The revision, which `client.undo` takes. */
   readonly revision: number;
-  /** The time is null, like the author, for a change that was made before every member ran 0.4.0. */
+  /** When the change was made. It is null, like the author, for a change from before every member ran 0.4.0. */
   readonly time: Date | null;
   /** True while a majority of the members has not agreed on the time, such as just after a restart. */
   readonly isTimeApproximate: boolean;
+  /** Who made the change. */
   readonly author: Author | null;
+  /** The number of requested keys that the revision wrote. */
   readonly puts: number;
+  /** The number of requested keys that the revision deleted. */
   readonly deletes: number;
   /** The first ten of the changed keys. */
   readonly keys: readonly K[];
 }
 
+/** The changes to a key or range, from `client.history`. */
 export interface HistoryResult<K extends Bytes = Bytes> {
   /** The newest revision comes first. */
   readonly entries: readonly HistoryEntry<K>[];
@@ -89,13 +94,17 @@ export interface HistoryResult<K extends Bytes = Bytes> {
   readonly hasFolded?: true;
 }
 
+/** What `client.revert` has done, or would do in a dry run. */
 export interface RevertResult<K extends Bytes = Bytes> extends UndoResult<K> {
   /**
    * The keys that go back only as far as somebody else's write, which may build on an earlier selected change. They
    * count as restored or unchanged. The field is absent if there are none.
    */
   readonly partlyReverted?: readonly K[];
-  /** In a dry run, the first keys with their current and restored values. Null means that the key does not exist. */
+  /**
+   * In a dry run, the first 1,000 keys or 16 MiB, with their current and restored values. Null means that the key does
+   * not exist.
+   */
   readonly preview: readonly {
     readonly key: K;
     readonly from: Uint8Array | null;

@@ -3,15 +3,7 @@
 // the wanted state, or else the reason to skip the key.
 import { QUEUE_KEY, tunable } from "@raftkv/base";
 import { byteString } from "@raftkv/protocol";
-import type {
-  CheckedChange,
-  Limits,
-  Undo,
-  UndoOutcome,
-  UndoPage,
-  UndoQuery,
-  UndoVerdict,
-} from "@raftkv/protocol";
+import type { CheckedChange, Limits, Undo, UndoOutcome, UndoPage, UndoQuery } from "@raftkv/protocol";
 import type { Bytes } from "../base/bytes.js";
 import { asBuffer } from "../base/key-value-forms.js";
 import { KEYS_SHOWN } from "./history.js";
@@ -27,8 +19,9 @@ const BENCH_KEY = /(?:^|\/)bench-[0-9a-f]{12}\/\d+$/;
  * Why an undo leaves a key alone: it has changed since, its time to live is over, it has or had a lease, it belongs to
  * a stream or queue, its history was compacted meanwhile, or the user may not write it.
  */
-export type SkipReason = Exclude<UndoVerdict, "restore" | "done"> | "queue";
+export type SkipReason = "changed" | "expired" | "lease" | "stream" | "queue" | "compacted" | "denied";
 
+/** What an undo has done, or would do in a dry run. */
 export interface UndoResult<K extends Bytes = Bytes> {
   /** The number of keys that were reverted, or that would be in a dry run. */
   readonly restored: number;
@@ -38,6 +31,7 @@ export interface UndoResult<K extends Bytes = Bytes> {
   readonly revisions: readonly number[];
   /** The number of keys that were in the wanted state already, for example after an interrupted undo. */
   readonly unchanged: number;
+  /** The keys that were left alone, each with the reason. */
   readonly skipped: readonly { readonly key: K; readonly reason: SkipReason }[];
 }
 
@@ -73,6 +67,7 @@ export function hasConflict(query: UndoQuery, skipped: UndoRun["skipped"]): bool
   );
 }
 
+/** How far an undo has come. */
 export interface UndoProgress {
   /** The number of keys that have been checked. */
   readonly checked: number;

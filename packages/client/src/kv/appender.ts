@@ -18,16 +18,21 @@ import { giveUpAfter } from "../base/give-up.js";
 
 /**
  * Receives the outcome of a batch; exactly one of `result` and `error` is null. If the callback returns a promise, the
- * next callback waits for it.
+ * next callback waits for it. It runs in the `AsyncLocalStorage` context of its own `append`, and may call `append`,
+ * `flush` and `close`. An error that it throws becomes an uncaught exception, and does not stop the appender.
  */
 export type AppendCallback = (result: TxnResult | null, error: RaftKvError | null) => unknown;
 
+/** The options of `client.appender`. */
 export interface AppenderOptions {
-  /** The maximum number of batches in flight, clamped to between 1 and 16. Defaults to 2. */
+  /**
+   * The maximum number of batches in flight, clamped to between 1 and 16. Defaults to 2. The longer the round trip, the
+   * more a deep pipeline gains.
+   */
   readonly pipelineSize?: number | undefined;
   /** Called for every batch that has no callback of its own. */
   readonly defaultCallback?: AppendCallback | undefined;
-  /** How long an accepted batch is retried before its outcome counts as unknown. Defaults to 30,000 ms. */
+  /** How long an accepted batch is retried before it fails with OUTCOME_UNKNOWN. Defaults to 30,000 ms. */
   readonly batchTimeoutMs?: number | undefined;
 }
 
@@ -87,16 +92,18 @@ interface Waiter {
   readonly refuse: (error: unknown) => void;
 }
 
+// Upholds C3.
 /**
  * An ordered pipeline of atomic batches. The cluster applies the batches exactly once and in the order in which they
  * were accepted, even across reconnects and leader changes. A batch is applied only if all earlier ones were, so the
  * first failure ends the appender. After an OUTCOME_UNKNOWN, batches that were already sent may still succeed, and each
  * gets its own outcome.
  *
- * Callbacks run one at a time, in batch order (C3). A batch that is rejected before it is accepted (INVALID_ARGUMENT,
- * TOO_LARGE, TIMEOUT) does not affect the appender.
+ * Callbacks run one at a time, in batch order. A batch that is rejected before it is accepted (INVALID_ARGUMENT,
+ * TOO_LARGE, TIMEOUT) does not affect the appender. The batches are not ordered relative to the client's other writes.
  */
 export class Appender {
+  /** The maximum number of batches in flight. */
   readonly pipelineSize: number;
   readonly #requests: Requests;
   readonly #defaultCallback: AppendCallback | null;
@@ -120,7 +127,7 @@ export class Appender {
   #closed = false;
   #isRunningCallbacks = false;
 
-  /** Use `client.appender`. */
+  /** @internal Use `client.appender`. */
   constructor(requests: Requests, options: AppenderOptions) {
     this.pipelineSize = toPipelineSize(options.pipelineSize ?? PIPELINE_SIZE.default);
     this.#requests = requests;
@@ -129,18 +136,20 @@ export class Appender {
   }
 
   /**
-   * Appends a batch.
-   * - With `callback`, the promise resolves once the batch is accepted, which is immediate unless the pipeline is full.
-   *   The callback receives the outcome.
-   * - Without `callback`, the promise resolves with the result after the callbacks of all earlier batches have run. If
-   *   `append` is called from one of those callbacks, it resolves as soon as the reply arrives, to avoid a deadlock.
-   *
-   * `options` limit only the wait for acceptance. Do not modify the batch's Uint8Arrays until the outcome is reported.
-   * @throws {RaftKvError} CLOSED if the appender is closed or an earlier batch failed (see `cause`); TIMEOUT, TOO_LARGE
-   * or INVALID_ARGUMENT if the batch was not accepted. Without `callback`, it also throws the errors of `client.put`,
-   * and SESSION_EXPIRED, which means that neither this batch nor a later one was applied.
+   * Appends an atomic batch, and resolves with its result after the callbacks of all earlier batches have run. If it is
+   * called from one of those callbacks, it resolves as soon as the reply arrives, to avoid a deadlock. Do not modify
+   * the batch's Uint8Arrays until then.
+   * @throws {RaftKvError} CLOSED if the appender is closed or an earlier batch failed (see `cause`); the errors of
+   * `client.put`; SESSION_EXPIRED, which means that neither this batch nor a later one was applied.
    */
   append(operations: readonly Operation[]): Promise<TxnResult>;
+  /**
+   * Appends an atomic batch, and resolves once it is accepted, which is immediate unless the pipeline is full.
+   * `callback` receives the outcome. `options` limit only the wait for acceptance. Do not modify the batch's
+   * Uint8Arrays until the callback runs.
+   * @throws {RaftKvError} CLOSED if the appender is closed or an earlier batch failed (see `cause`); TIMEOUT, TOO_LARGE
+   * or INVALID_ARGUMENT if the batch was not accepted, and so not sent.
+   */
   append(operations: readonly Operation[], callback: AppendCallback, options?: RequestOptions): Promise<void>;
   append(
     operations: readonly Operation[],
@@ -168,6 +177,7 @@ export class Appender {
   /**
    * Resolves when all batches appended so far are durable and their callbacks have run. Inside a callback, it waits
    * only for the replies to batches that are already accepted or were appended by a callback. The appender stays open.
+   * `options` end the wait, but cancel no batch.
    * @throws {RaftKvError} the error of the first failed batch, or TIMEOUT if some batch is still unanswered.
    */
   async flush(options: RequestOptions = NO_OPTIONS): Promise<void> {
@@ -176,9 +186,11 @@ export class Appender {
     if (this.#failure !== null) throw this.#failure;
   }
 
+  // Upholds C4.
   /**
    * Stops accepting batches, and rejects waiting appends with CLOSED. Resolves when every accepted batch is answered
-   * and its callback has run. Inside a callback, it does not wait for callbacks (C4).
+   * and its callback has run. Inside a callback, it does not wait for callbacks. `options` end the wait, but cancel no
+   * batch.
    * @throws {RaftKvError} TIMEOUT if some batch is still unanswered. The appender is closed anyway.
    */
   async close(options: RequestOptions = NO_OPTIONS): Promise<void> {
@@ -188,6 +200,7 @@ export class Appender {
     await waitWithin(this.#settled(), options, notSettled);
   }
 
+  /** Closes the appender at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

@@ -6,6 +6,7 @@ import type { RequestOptions } from "../options/options.js";
 
 /** A key that was written with `ttlSeconds`. */
 export interface ExpiringKey {
+  /** The key, as bytes. */
   readonly key: Uint8Array;
   /** The time until the key expires, or 0 if its deletion is already due. */
   readonly remainingMs: number;

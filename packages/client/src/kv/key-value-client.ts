@@ -28,25 +28,31 @@ import type { DeleteResult, IncrementResult, PutResult } from "../model/results.
 import { refuseArguments, Txn } from "../model/txn.js";
 import type { TxnResult } from "../model/txn.js";
 
-/** The part of `Client` that reads and writes keys. */
+/** The methods of {@link Client} that read and write keys. */
 export class KeyValueClient {
   readonly #requests: Requests;
   readonly #settings: Settings;
   readonly #ranges: RangeReader;
   readonly #prefix: string;
 
-  /** @param prefix the namespace's prefix in Latin-1. */
-  constructor(requests: Requests, settings: Settings, prefix: string) {
+  /** @internal `prefix` is the namespace's prefix in Latin-1. */
+  protected constructor(requests: Requests, settings: Settings, prefix: string) {
     this.#prefix = prefix;
     this.#requests = requests;
     this.#settings = settings;
     this.#ranges = new RangeReader(requests, settings);
   }
 
+  // Upholds C1.
   /**
    * Sets a key. Resolves once a majority of the nodes has the write on disk.
    * @throws {RaftKvError} TOO_LARGE, INVALID_ARGUMENT, LEASE_NOT_FOUND, UNAVAILABLE, OVERLOADED, NO_SPACE, TIMEOUT or
-   * CLOSED if the put had no effect; OUTCOME_UNKNOWN if it was sent but never answered (C1).
+   * CLOSED if the put had no effect; OUTCOME_UNKNOWN if it was sent but never answered.
+   * @example
+   * ```ts
+   * await client.put("greeting", "hello");
+   * await client.put("codes/ada", "4711", { ttlSeconds: 300 }); // deleted after five minutes
+   * ```
    */
   put<K extends Bytes>(
     key: K,
@@ -66,6 +72,11 @@ export class KeyValueClient {
    * Reads a key, or returns null if it does not exist. The read is retried until the timeout.
    * @throws {RaftKvError} TOO_LARGE, INVALID_ARGUMENT, UNAVAILABLE, OVERLOADED, TIMEOUT, CLOSED. With the `revision`
    * option, also COMPACTED and FUTURE_REVISION.
+   * @example
+   * ```ts
+   * const kv = await client.get("greeting");
+   * console.log(kv === null ? "missing" : kv.text());
+   * ```
    */
   get<K extends Bytes>(key: K, options: GetOptions = NO_OPTIONS): Promise<KeyValue<KindOf<K>> | null> {
     let call: Call;
@@ -78,10 +89,21 @@ export class KeyValueClient {
   }
 
   /**
-   * Atomically adds to a counter, which starts at 0. With `onlyIfExists`, a missing key stays missing and the result is
-   * null. Fails like `put`, or with NOT_A_NUMBER or COUNTER_OVERFLOW.
+   * Atomically adds to a counter. With `onlyIfExists`, a missing key stays missing and the result is null. Fails like
+   * `put`, or with NOT_A_NUMBER or COUNTER_OVERFLOW.
    */
   increment(key: Bytes, by: IncrementExistingOptions): Promise<IncrementResult | null>;
+  /**
+   * Atomically adds to a counter, by default 1. A missing key counts as 0. A counter is a safe integer, stored as
+   * decimal text without leading zeros.
+   * @throws {RaftKvError} NOT_A_NUMBER for any other value, such as `007`; COUNTER_OVERFLOW if the sum is not a safe
+   * integer; the errors of `put`.
+   * @example
+   * ```ts
+   * const { value } = await client.increment("logins/ada", { by: 1, ttlSeconds: 60 });
+   * if (value > 5) console.log("too many logins in this minute");
+   * ```
+   */
   increment(key: Bytes, by?: number | IncrementOptions, ...surplus: []): Promise<IncrementResult>;
   increment(
     key: Bytes,
@@ -105,7 +127,10 @@ export class KeyValueClient {
     return results[0]?.kind === "increment" ? { value: results[0].value, revision } : null;
   }
 
-  /** Gives a key a new TTL and keeps its value. Resolves with false if the key does not exist. Fails like `put`. */
+  /**
+   * Replaces a key's TTL or lease with a new TTL, without sending the value. It counts as a put: the key gets a new
+   * version, and watches see an event. Resolves with false if the key does not exist. Fails like `put`.
+   */
   async touch(key: Bytes, options: TouchOptions): Promise<boolean> {
     try {
       await this.#submit(touchCall(key, options), options);
@@ -135,7 +160,14 @@ export class KeyValueClient {
     return listExpiringKeys((call, given) => this.#submit(call, given), options);
   }
 
-  /** Deletes a key, or all keys of a range in one revision. Fails like `put`. */
+  /**
+   * Deletes a key, or all keys of a range in one revision. Fails like `put`.
+   * @example
+   * ```ts
+   * await client.delete("greeting");
+   * const { deleted } = await client.delete({ prefix: "codes/" });
+   * ```
+   */
   delete<K extends Bytes>(
     keys: K | Range<K>,
     options: DeleteOptions = NO_OPTIONS,
@@ -153,6 +185,10 @@ export class KeyValueClient {
    * Iterates over a range in key order. All pages are read at one revision, and `timeoutMs` applies to each page. From
    * the second page on, each read protects that revision from compaction for one minute.
    * @throws {RaftKvError} the errors of `get`, and COMPACTED if the revision is compacted during the iteration.
+   * @example
+   * ```ts
+   * for await (const kv of client.range({ prefix: "users/" }, { limit: 100 })) console.log(kv.key, kv.text());
+   * ```
    */
   async *range<K extends Bytes>(
     keys: Range<K>,
@@ -173,7 +209,13 @@ export class KeyValueClient {
     }
   }
 
-  /** Reads a whole range into memory. Use `range` if the range may be large. */
+  /**
+   * Reads a whole range into memory. Use `range` if the range may be large. Fails like `range`.
+   * @example
+   * ```ts
+   * const { entries, more } = await client.getRange({ prefix: "users/" }, { limit: 100 });
+   * ```
+   */
   async getRange<K extends Bytes>(
     keys: Range<K>,
     options: RangeOptions = NO_OPTIONS,
@@ -192,6 +234,9 @@ export class KeyValueClient {
   /**
    * Lists the keys and folders directly below a prefix, in key order and at one revision. A folder is a longer prefix
    * that ends at the next slash. The records of streams are left out. Fails like `range`.
+   *
+   * A stream's folder is listed. The keys of a large folder are skipped instead of read. Pass the prefix as bytes if
+   * keys may not be UTF-8.
    */
   list<K extends Bytes>(prefix: K, options: ListOptions = NO_OPTIONS): Promise<Listing<KindOf<K>>> {
     return listLevel(this.#ranges, prefix, options) as Promise<Listing<KindOf<K>>>;
@@ -202,7 +247,25 @@ export class KeyValueClient {
     return this.#ranges.count(keys, options);
   }
 
-  /** Starts a transaction: `client.txn().if(…).then(…).else(…).commit()`. `txn<string>()` types its keys as strings. */
+  /**
+   * Starts a transaction, which tests conditions and runs one of two lists of operations atomically. Nothing is sent
+   * until `commit()`. `txn<string>()` types the keys in its results as strings.
+   *
+   * A transaction with no write in either branch is a linearizable read at one revision. It never fails with
+   * OUTCOME_UNKNOWN.
+   * @example
+   * ```ts
+   * import { compare, get, put } from "raftkv";
+   *
+   * const { succeeded, results } = await client
+   *   .txn()
+   *   .if(compare("names/ada").version.equals(0)) // the key does not exist
+   *   .then(put("names/ada", "user-7"))
+   *   .else(get("names/ada"))
+   *   .commit();
+   * if (!succeeded && results[0]?.kind === "get") console.log("taken by", results[0].kv?.text());
+   * ```
+   */
   txn<K extends Bytes = Bytes>(...none: readonly never[]): Txn<K> {
     refuseArguments(none);
     return new Txn<K>((transaction, options) => {
@@ -215,7 +278,7 @@ export class KeyValueClient {
     });
   }
 
-  /** Only raftkv's own packages use this. */
+  /** @internal Only raftkv's own packages use this. */
   [SUBMIT](call: Call, options: RequestOptions): Promise<unknown> {
     return this.#submit(call, options);
   }

@@ -20,14 +20,19 @@ const SMALL_FOLDER = { keys: 128, pageKeysMax: 1_024 };
 /** A page that stays within one folder does not show whether a larger one would pay, so some pages try that. */
 const TRIAL = { firstPage: 3, everyPages: 17 };
 
+/** The options of `client.list`. */
 export interface ListOptions extends GetOptions {
   /** The maximum number of entries. */
   readonly limit?: number | undefined;
-  /** Goes on behind this entry of an earlier listing. Null begins at the first. */
+  /**
+   * Continues behind this `key` of an earlier listing. Pass that listing's `revision` too. Null begins at the first.
+   */
   readonly after?: Bytes | null | undefined;
 }
 
+/** The keys and folders directly below a prefix, from `client.list`. */
 export interface Listing<K extends Bytes = Bytes> {
+  /** The revision at which the keys were read. */
   readonly revision: number;
   /** A folder's `key` is the prefix of the keys in it, and ends with a slash. */
   readonly entries: readonly { readonly key: K; readonly isFolder: boolean }[];

@@ -27,11 +27,16 @@ import { isChunkKey } from "../model/records.js";
 
 const LAG_BACKOFF_MS = { first: 10, last: 200 };
 
+/** The options of `client.count`. */
 export interface CountOptions extends GetOptions {
-  /** Leaves out the keys in which streams store their records. */
+  /**
+   * Leaves out the keys in which streams store their records: all that end in a zero byte and 16 digits. `count` then
+   * has to list the keys.
+   */
   readonly skipStreams?: boolean | undefined;
 }
 
+/** The options of `client.range`, `rangePages` and `getRange`. `timeoutMs` applies to each page. */
 export interface RangeOptions extends CountOptions, Selection {
   /** The maximum number of keys per request. By default only the node's own limits apply. */
   readonly pageSize?: number | undefined;
@@ -57,6 +62,7 @@ const COUNT_OPTIONS = new OptionNames<CountOptions>(
 export interface RangeResult<K extends Bytes = Bytes> {
   /** The revision at which the range was read. */
   readonly revision: number;
+  /** The keys with their values, in the requested order. */
   readonly entries: readonly KeyValue<K>[];
   /** Whether the range has further keys that were not returned. */
   readonly more: boolean;

@@ -7,8 +7,11 @@ import type { Schema } from "../model/schema.js";
 
 /** A change to one key of a mirror. A value is undefined while the key is missing, or has had no valid value. */
 export interface MirrorChange<Value> {
+  /** The whole key. */
   readonly key: string;
+  /** The new value, or undefined if the key was deleted. */
   readonly value: Value | undefined;
+  /** The value before the change, or undefined if there was none. */
   readonly previous: Value | undefined;
 }
 

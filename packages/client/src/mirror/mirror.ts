@@ -26,17 +26,30 @@ import { callListener } from "../base/listener.js";
 import { Contents } from "./contents.js";
 import type { Applied, MirrorChange, Write } from "./contents.js";
 
-/** `timeoutMs` and `signal` apply to each request of the first read. */
+/** The options of `client.mirror`. `timeoutMs` and `signal` apply to each request of the first read. */
 export interface MirrorOptions<Value = string> extends RequestOptions {
   /** Parses the values as JSON and checks them. Without a schema, the values are strings. */
   readonly schema?: Schema<unknown, Value> | undefined;
-  /** Called after the mirror has applied a transaction, but not for the keys of the first read. */
+  /**
+   * Called once for each transaction that changes a value, after the mirror has applied it. The first read causes no
+   * call.
+   */
   readonly onChange?: ((changes: readonly MirrorChange<Value>[], revision: number) => void) | undefined;
-  /** Called for an invalid value. Its key keeps the last valid one. The default emits a process warning. */
+  /**
+   * Called for a key or value that is not UTF-8 or does not match `schema`. The key keeps its last valid value. If it
+   * has had none, `get` throws INVALID_VALUE, `has` is true, and `size` and loops leave it out. The default emits the
+   * process warning `RAFTKV_INVALID_VALUE`.
+   */
   readonly onInvalid?: ((key: string, error: RaftKvError) => void) | undefined;
-  /** The limit on the total size of the keys and values. Defaults to 64 MiB. */
+  /**
+   * The limit on the total size of the keys and values. Defaults to 64 MiB. Beyond it, the mirror fails with TOO_LARGE.
+   * The mirror needs a few times as much memory.
+   */
   readonly maxBytes?: number | undefined;
-  /** With `serializable`, the first read needs no majority. The mirror may then start stale, and catches up later. */
+  /**
+   * With `serializable`, the first read needs no majority, and may be stale. The mirror catches up once the cluster is
+   * back, and never goes backwards. `reach` still needs a majority.
+   */
   readonly consistency?: "linearizable" | "serializable" | undefined;
 }
 
@@ -60,11 +73,15 @@ const SHOWS_TYPES = Symbol("shows types");
 /** This option makes a mirror show the keys that hold the types of settings. */
 export const WITH_TYPES = { [SHOWS_TYPES]: true };
 
+// The mirror reads the range once and then applies the events of a watch. If compaction overtakes the watch, it reads
+// the range again. `close` and an error both abort `#end`. An error also sets `#hasFailed`, which makes reads throw.
 /**
- * A copy of a range in memory, which equals that range at `revision`, apart from invalid values. The mirror reads the range once and then
- * applies the events of a watch. If compaction overtakes the watch, it reads the range again.
+ * A copy of a range in memory, from `client.mirror`, which follows every change. Read it like a Map, with whole keys,
+ * and do not modify its values. It equals the range at `revision`, apart from invalid values and the records of
+ * streams.
  *
- * It ends by `close` or by an error, and both abort `#end`. An error also sets `#hasFailed`, which makes reads throw.
+ * After an error that will not pass, such as PERMISSION_DENIED, the mirror emits a process warning, and every read
+ * throws that error.
  */
 export class Mirror<Value = string> implements Iterable<[key: string, value: Value]> {
   readonly #client: KeyValueClient & RecipeClient;
@@ -118,6 +135,7 @@ export class Mirror<Value = string> implements Iterable<[key: string, value: Val
     return mirror;
   }
 
+  /** The revision of the cluster that the mirror shows. */
   get revision(): number {
     return this.#revision;
   }
@@ -132,6 +150,7 @@ export class Mirror<Value = string> implements Iterable<[key: string, value: Val
     return this.#end.signal;
   }
 
+  /** The number of keys that have a valid value. */
   get size(): number {
     return this.#values.size;
   }
@@ -146,6 +165,7 @@ export class Mirror<Value = string> implements Iterable<[key: string, value: Val
     return value;
   }
 
+  /** Returns whether the key exists, even with an invalid value. */
   has(key: string): boolean {
     return this.#values.has(key) || this.#contents.errors.has(key);
   }
@@ -174,11 +194,12 @@ export class Mirror<Value = string> implements Iterable<[key: string, value: Val
     }
   }
 
-  /** Stops following the cluster. The contents remain readable. */
+  /** Stops following the cluster, as closing the client does. The last contents remain readable. */
   close(): void {
     this.#stop(new RaftKvError("CLOSED", "the mirror was closed"));
   }
 
+  /** Closes the mirror at the end of an `await using` block. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.close();
   }

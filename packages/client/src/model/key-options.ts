@@ -7,14 +7,17 @@ import { OptionNames } from "../options/option-names.js";
 import { GET_NAMES, LISTING_NAMES, WRITE_NAMES, REQUEST_NAMES } from "../options/options.js";
 import type { DeleteOptions, GetOptions, RequestOptions } from "../options/options.js";
 
+/** The options of `client.put`. */
 export interface PutOptions extends RequestOptions, PutFields {}
 
 export const PUT_OPTIONS = new OptionNames<PutOptions>({ ...REQUEST_NAMES, ...PUT_NAMES });
 
+/** The options of `client.increment`. */
 export interface IncrementOptions extends RequestOptions, IncrementFields {}
 
+/** The options of an increment that may leave a missing key missing. */
 export interface IncrementExistingOptions extends IncrementOptions {
-  /** Leaves a missing key missing. */
+  /** If true, a missing key is not created, and the result is null. */
   readonly onlyIfExists: boolean;
 }
 
@@ -24,6 +27,7 @@ export const INCREMENT_OPTIONS = new OptionNames<Partial<IncrementExistingOption
   onlyIfExists: true,
 });
 
+/** The options of `client.touch`. */
 export interface TouchOptions extends RequestOptions, TouchFields {}
 
 export const TOUCH_OPTIONS = new OptionNames<TouchOptions>({ ...REQUEST_NAMES, ttlSeconds: true });

@@ -9,8 +9,8 @@ import type { OptionNames } from "../options/option-names.js";
 
 /**
  * A set of keys: either all keys that start with `prefix`, or the keys in [start, end) in byte order. Without `end`,
- * the range has no upper bound. `{ prefix: "" }` matches every key. Beside a prefix, a `start` or `end` that begins
- * with the prefix narrows it.
+ * the range has no upper bound. `{ prefix: "" }` matches every key. Together with a prefix, a `start` or `end` that
+ * begins with the prefix narrows it.
  */
 export type Range<K extends Bytes = Bytes> =
   | { readonly prefix: K }

@@ -5,28 +5,40 @@ import type { Bytes } from "../base/bytes.js";
 import { asBuffer, readable, textOrBase64 } from "../base/key-value-forms.js";
 import { decodeJson } from "./schema.js";
 
+/** The revisions, version and lease of a key. */
 export interface KeyMetadata {
+  /** The revision at which the key was created. */
   readonly createRevision: number;
+  /** The revision at which the key was last modified. */
   readonly modRevision: number;
+  /** The number of puts since the key was created, starting at 1. */
   readonly version: number;
+  /** The id of the lease that the key is attached to, or 0. */
   readonly lease: number;
 }
 
 /** A KeyValue as printed by `--json`. A key or value that is not UTF-8 appears in the base64 field instead. */
 export interface KeyValueJson extends KeyMetadata {
+  /** The key as text, or null if it is not UTF-8. */
   readonly key: string | null;
+  /** The key in base64 if it is not UTF-8, and otherwise null. */
   readonly keyBase64: string | null;
+  /** The value as text, or null if it is not UTF-8. */
   readonly value: string | null;
+  /** The value in base64 if it is not UTF-8, and otherwise null. */
   readonly valueBase64: string | null;
 }
 
 /** A key, its value and its metadata at one revision. */
 export class KeyValue<K extends Bytes = Bytes> {
-  /** The key, as a string if the request used a string. Like `value`, it may be a view into a shared buffer. */
+  /**
+   * The key, as a string if the request used a string. Ask with a Uint8Array if keys may not be valid UTF-8. Like
+   * `value`, it may be a view into a shared buffer.
+   */
   readonly key: K;
   /**
-   * The value. Values from a range read share a buffer with a few others, like small Node.js Buffers. The value of a
-   * watch event is shared between the client's watches and must not be modified.
+   * The value as bytes. `text()` decodes it. You may modify it, except in a watch event, which the client's watches
+   * share. The values of a range share an ArrayBuffer, so respect `byteOffset` if you use the buffer directly.
    */
   readonly value: Uint8Array;
   /** The revision at which the key was created. */
@@ -38,12 +50,13 @@ export class KeyValue<K extends Bytes = Bytes> {
   /** The id of the lease that the key is attached to, or 0. */
   readonly lease: number;
   /**
-   * `json()` parses the value as JSON, or throws INVALID_VALUE. The method always exists. Its type is `any`, which is
-   * the only type that lets programs call it while test fakes omit it. For typed values, use `client.json`.
+   * `json()` parses the value as JSON, or throws INVALID_VALUE. The method always exists. Its type is `any`, so that
+   * programs can call it while test fakes omit it. For typed values, use `client.json`.
    */
   // oxlint-disable-next-line typescript/no-explicit-any -- a required method would break typed fakes of this class
   declare readonly json?: any;
 
+  /** Creates an entry, for example for a test's fake client. */
   constructor(key: K, value: Uint8Array, metadata: KeyMetadata) {
     this.key = key;
     this.value = value;

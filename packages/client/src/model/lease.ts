@@ -19,13 +19,15 @@ export interface MarginOption {
   readonly marginPercent?: number | undefined;
 }
 
+/** The options of `client.attachLease`. */
 export interface AttachOptions extends RequestOptions, MarginOption {
   /** Called once if the lease is lost. It is not called after `revoke` or when the client is closed. */
   readonly onLost?: ((reason: RaftKvError) => void) | undefined;
 }
 
+/** The options of `client.lease`. */
 export interface LeaseOptions extends AttachOptions {
-  /** How long the cluster keeps the lease after the last keep-alive. */
+  /** How long the cluster keeps the lease after the last renewal. The client renews it after a third of that time. */
   readonly ttlSeconds: number;
 }
 
@@ -72,7 +74,9 @@ export function toMarginPercent(value: number | undefined): number {
  * The lease is lost for good if a renewal does not succeed in time, or if the cluster no longer knows the lease.
  */
 export class Lease {
+  /** The id by which other clients can inspect, renew or revoke the lease. */
   readonly id: number;
+  /** How long the cluster keeps the lease after the last renewal. */
   readonly ttlMs: number;
   /** @internal */
   readonly [RENEWALS]: Renewals;
@@ -92,7 +96,7 @@ export class Lease {
   #renewalTimer: Timer | null = null;
   #lossTimer: Timer | null = null;
 
-  /** Use `client.lease`. */
+  /** @internal Use `client.lease`. */
   constructor(keeper: Keeper, granted: Granted, onLost: ((reason: RaftKvError) => void) | null) {
     this.id = granted.lease;
     this.ttlMs = granted.ttlMs;
@@ -120,7 +124,10 @@ export class Lease {
     return Math.max(0, this.#expiresAtMs - this.#clock.now());
   }
 
-  /** Revokes the lease and deletes its keys. */
+  /**
+   * Revokes the lease and deletes its keys.
+   * @throws {RaftKvError} LEASE_NOT_FOUND, and the errors of `put`.
+   */
   async revoke(options: RequestOptions = NO_OPTIONS): Promise<void> {
     HOLDER_OPTIONS.check("revoke", options);
     this.stop();

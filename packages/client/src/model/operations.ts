@@ -24,21 +24,29 @@ import type { NewRecord } from "./records.js";
 import { CONDITIONS, toFence, toMatchSeq, toStreamName } from "./stream-options.js";
 import type { AppendConditions } from "./stream-options.js";
 
-/** An operation in a transaction or appender batch. Create one with `put`, `get`, `del`, `increment` or `append`. */
+/**
+ * A step of a transaction or of an appender's batch, which does nothing by itself. Create one with `put`, `get`, `del`,
+ * `touch`, `increment`, `append` or `queue.job`.
+ */
 export interface Operation<K extends Bytes = Bytes> {
+  /** @internal */
   readonly op: TxnOp;
   /** Whether the keys in the result are returned as strings. */
   readonly asText: boolean;
   /** Carries the key type for the compiler. It is never set. */
   readonly keys?: K;
-  /** Set when the operation is a nested transaction. */
+  /** @internal Set when the operation is a nested transaction. */
   readonly nested: Transaction | null;
   /** @internal If set, the prefix in Latin-1 of the only namespace in which the operation may be committed. */
   readonly namespace?: string;
 }
 
-/** Adds a job to a queue. Its result has `succeeded: false` if the queue already had the id. */
+/**
+ * An operation that adds a job to a queue, from `queue.job`. Its result is `{ kind: "txn", succeeded }`, where
+ * `succeeded` is false if the queue already had the id.
+ */
 export interface JobOperation extends Operation<never> {
+  /** The job's id, which is known before the commit. */
   readonly id: string;
 }
 
@@ -48,7 +56,10 @@ export interface Transaction {
   readonly else: readonly Operation[];
 }
 
-/** The result of one operation in a transaction. */
+/**
+ * The result of one operation in a transaction. `put` and `touch` give the kind "put", `del` gives "delete", a nested
+ * transaction or a job gives "txn", and the others give their own names.
+ */
 export type OperationResult<K extends Bytes = Bytes> =
   /** `previous` is null unless the `previous` option was set and the key existed. */
   | { readonly kind: "put"; readonly previous: KeyValue<K> | null }
@@ -66,10 +77,14 @@ export type OperationResult<K extends Bytes = Bytes> =
   | { readonly kind: "append"; readonly first: number; readonly next: number; readonly timestampMs: number }
   | { readonly kind: "txn"; readonly succeeded: boolean; readonly results: readonly OperationResult<K>[] };
 
+/**
+ * How a put stores its key. It takes only one of `lease`, `ttlSeconds` and `keepTtl`. Without any, the key does not
+ * expire, even if it did before.
+ */
 export interface PutFields {
-  /** Attaches the key to a lease, so that it is deleted when the lease ends. */
+  /** Attaches the key to a lease, given as a Lease or its id, so that the key is deleted when the lease ends. */
   readonly lease?: Lease | number | undefined;
-  /** Deletes the key after this many seconds, unless it is put again. It cannot be combined with `lease`. */
+  /** Deletes the key shortly after this many seconds, unless it is put again. Watches see a delete event. */
   readonly ttlSeconds?: number | undefined;
   /** Keeps the key's current TTL or lease. The put then fails with KEY_NOT_FOUND if the key does not exist. */
   readonly keepTtl?: boolean | undefined;
@@ -79,11 +94,13 @@ export interface PutFields {
   readonly anyKey?: boolean | undefined;
 }
 
+/** What a touch changes. */
 export interface TouchFields {
   /** The key's new TTL, counted from now. It replaces the key's earlier TTL or lease. */
   readonly ttlSeconds: number;
 }
 
+/** What an increment adds, and how it creates a missing key. */
 export interface IncrementFields {
   /** The amount to add, a positive or negative safe integer. Defaults to 1. */
   readonly by?: number | undefined;
@@ -95,18 +112,24 @@ export interface IncrementFields {
 export interface Selection {
   /** The maximum number of keys to return. By default there is no limit. */
   readonly limit?: number | undefined;
+  /** The order of the keys, by their bytes. Defaults to "ascending". */
   readonly order?: "ascending" | "descending" | undefined;
   /** Returns the keys with empty values. */
   readonly keysOnly?: boolean | undefined;
-  /** This and the other revision bounds are inclusive. */
+  /** Returns only keys that were last modified at this revision or later. */
   readonly minModRevision?: number | undefined;
+  /** Returns only keys that were last modified at this revision or earlier. */
   readonly maxModRevision?: number | undefined;
+  /** Returns only keys that were created at this revision or later. */
   readonly minCreateRevision?: number | undefined;
+  /** Returns only keys that were created at this revision or earlier. */
   readonly maxCreateRevision?: number | undefined;
 }
 
-type GetFields = Selection & { countOnly?: boolean | undefined };
-type DeleteFields = { readonly previous?: boolean | undefined };
+/** The options of the operation `get`. With `countOnly`, the result has only the number of keys. */
+export type GetFields = Selection & { countOnly?: boolean | undefined };
+/** The options of the operation `del`. With `previous`, the result includes the deleted entries. */
+export type DeleteFields = { readonly previous?: boolean | undefined };
 
 export const PUT_NAMES: NamesOf<PutFields> = {
   lease: true,
@@ -138,7 +161,10 @@ const DELETE_FIELDS = new OptionNames<DeleteFields>(
   { ignores: [...LISTING_NAMES, ...WRITE_NAMES], mayBeCallback: true },
 );
 
-/** Creates an operation that sets a key. @throws {RaftKvError} INVALID_ARGUMENT. */
+/**
+ * Creates an operation that sets a key, for a transaction or an appender. To write at once, use `client.put`.
+ * @throws {RaftKvError} INVALID_ARGUMENT.
+ */
 export function put<K extends Bytes>(
   key: K,
   value: Bytes,
@@ -313,19 +339,24 @@ export function toSelection(
 export class Comparison<Operand> {
   readonly #compare: (relation: CompareRelation, operand: Operand) => Compare;
 
+  /** @internal */
   constructor(compare: (relation: CompareRelation, operand: Operand) => Compare) {
     this.#compare = compare;
   }
 
+  /** Holds if the property equals `operand`. */
   equals(operand: Operand): Compare {
     return this.#compare("=", operand);
   }
+  /** Holds if the property differs from `operand`. */
   notEquals(operand: Operand): Compare {
     return this.#compare("!=", operand);
   }
+  /** Holds if the property is less than `operand`. Values are compared byte by byte, not as numbers. */
   lessThan(operand: Operand): Compare {
     return this.#compare("<", operand);
   }
+  /** Holds if the property is greater than `operand`. Values are compared byte by byte, not as numbers. */
   greaterThan(operand: Operand): Compare {
     return this.#compare(">", operand);
   }
@@ -333,10 +364,15 @@ export class Comparison<Operand> {
 
 /** The properties that can be compared. For a missing key the numbers are 0, and every value comparison fails. */
 export interface Comparable {
+  /** The key's value. */
   readonly value: Comparison<Bytes>;
+  /** The number of puts since the key was created. `version.equals(0)` tests that the key is missing. */
   readonly version: Comparison<number>;
+  /** The revision at which the key was created. */
   readonly createRevision: Comparison<number>;
+  /** The revision at which the key was last modified. Compare it to test that the key is unchanged. */
   readonly modRevision: Comparison<number>;
+  /** The id of the key's lease, or 0. */
   readonly lease: Comparison<number>;
 }
 

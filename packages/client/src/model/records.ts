@@ -9,11 +9,14 @@ import { textOrBase64 } from "../base/key-value-forms.js";
 import { OptionNames } from "../options/option-names.js";
 import { toCount } from "../options/options.js";
 
+/** The names and values of a record's headers. By default a cluster allows 256 for each record. */
 export type RecordHeaders = Readonly<Record<string, string>>;
 
 /** A record to append. */
 export interface NewRecord {
+  /** The record's content. A string is stored as UTF-8. */
   readonly body: Bytes;
+  /** Texts that are stored with the body, such as its type. */
   readonly headers?: RecordHeaders | undefined;
   /** An explicit timestamp. It is clamped between the previous record's timestamp and the cluster's time. */
   readonly timestampMs?: number | undefined;
@@ -21,23 +24,32 @@ export interface NewRecord {
 
 /** A record as printed by `stream read --json`. If the body is not UTF-8, `body` is null and `bodyBase64` is set. */
 export interface StreamRecordJson {
+  /** The record's sequence number. */
   readonly seq: number;
+  /** The record's Unix time. */
   readonly timestampMs: number;
+  /** The record's headers. */
   readonly headers: RecordHeaders;
+  /** The body as text, or null if it is not UTF-8. */
   readonly body: string | null;
+  /** The body in base64 if it is not UTF-8, and otherwise null. */
   readonly bodyBase64: string | null;
 }
 
 /** A record that was read from a stream. Do not modify it: readers that follow the same stream get the same object. */
 export class StreamRecord {
+  /** The record's position in its stream. The numbers are consecutive. */
   readonly seq: number;
+  /** The record's Unix time, which never decreases within a stream. */
   readonly timestampMs: number;
+  /** The headers that the record was appended with. */
   readonly headers: RecordHeaders;
   /** The body. It shares its buffer with the other records of the same append. */
   readonly body: Uint8Array;
   /** The revision and the whole key of the record's chunk. */
   readonly #origin: readonly Bytes[];
 
+  /** Creates a record, for example to test a consumer's handler. `origin` only makes `id` unique. */
   constructor(
     seq: number,
     timestampMs: number,
@@ -64,6 +76,7 @@ export class StreamRecord {
     return toText(this.body);
   }
 
+  /** Returns the form that `JSON.stringify` prints. */
   toJSON(): StreamRecordJson {
     const [body, bodyBase64] = textOrBase64(this.body);
     return { seq: this.seq, timestampMs: this.timestampMs, headers: this.headers, body, bodyBase64 };
@@ -79,7 +92,8 @@ export interface Part {
   readonly timestampMs: number | null;
 }
 
-type Chunk = { readonly key: Bytes; readonly value: Uint8Array; readonly modRevision?: number };
+/** An entry from a range or a watch, which may hold a batch of a stream's records. */
+export type Chunk = { readonly key: Bytes; readonly value: Uint8Array; readonly modRevision?: number };
 
 const NO_HEADERS: RecordHeaders = Object.freeze({});
 const NO_PAIRS: StreamRecordBytes["headers"] = [];

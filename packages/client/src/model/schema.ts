@@ -5,19 +5,25 @@ import { invalid } from "../base/invalid.js";
 import { asBuffer } from "../base/key-value-forms.js";
 import { lossIn } from "./json-losses.js";
 
-interface SchemaIssue {
+/** One reason why a schema has rejected a value. */
+export interface SchemaIssue {
+  /** What is wrong. */
   readonly message: string;
+  /** The fields that lead to the wrong part of the value. */
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
 }
 
-type SchemaResult<Output> =
+/** What a schema returns: the checked value, or the reasons for rejecting it. */
+export type SchemaResult<Output> =
   | { readonly value: Output; readonly issues?: undefined }
   | { readonly issues: readonly SchemaIssue[] };
 
 /** A synchronous validator that follows version 1 of Standard Schema, as those of Zod, Valibot and ArkType do. */
 export interface Schema<Input = unknown, Output = Input> {
+  /** The property that Standard Schema defines. Your schema library provides it. */
   readonly "~standard": {
     readonly version: 1;
+    /** Checks a value. A promise is refused with INVALID_ARGUMENT. */
     readonly validate: (value: unknown) => SchemaResult<Output> | Promise<SchemaResult<Output>>;
     readonly types?: { readonly input: Input; readonly output: Output } | undefined;
   };

@@ -17,14 +17,19 @@ export interface AppendConditions {
   readonly fence?: string | undefined;
 }
 
+/** The options of `stream.append`. */
 export interface StreamAppendOptions extends RequestOptions, AppendConditions {}
 
 /** The settings of a stream. An omitted setting is left unchanged, and 0 removes a limit. */
 export interface StreamCreateOptions extends RequestOptions {
   /** Trims records that are older than this. */
   readonly keepMs?: number | undefined;
-  /** Trims the oldest appends to keep the stream within this size. A string may have a unit, as in "1GiB". */
+  /**
+   * Trims the oldest batches to keep the stream within this size, but never the newest one. A string may have a unit,
+   * as in "1GiB".
+   */
   readonly keepBytes?: number | string | undefined;
+  /** Trims the oldest records to keep this many. */
   readonly keepRecords?: number | undefined;
   /** Deletes the stream once it has been empty this long. A later append recreates it without settings or fence. */
   readonly deleteEmptyMs?: number | undefined;
@@ -36,8 +41,10 @@ export interface StreamCreateOptions extends RequestOptions {
   readonly ifExists?: "update" | "refuse" | undefined;
 }
 
+/** The options of `stream.info`, `tail` and `lag`. */
 export interface StreamInfoOptions extends RequestOptions, Pick<GetOptions, "consistency"> {}
 
+/** The options of `client.streams`. */
 export interface StreamListOptions extends StreamInfoOptions {
   /** The maximum number of streams to list. By default there is no limit. */
   readonly limit?: number | undefined;

@@ -29,8 +29,10 @@ const EXTENDED =
   "transaction, so keep the result: txn = txn.if(…). For several variants, write a function that builds the common part";
 
 /**
- * A transaction builder, whose methods return a new builder. The old one is then used up, so that a program which drops
- * a result cannot commit without it. `K` is the type of its keys.
+ * A transaction that is being built, from `client.txn`. Each of `if`, `then` and `else` returns a new one, so keep the
+ * result. The old one is then used up and fails with INVALID_ARGUMENT, so that a program which drops a result cannot
+ * commit without it. A finished transaction can be committed and nested any number of times. `K` is the type of its
+ * keys.
  */
 export class Txn<K extends Bytes = Bytes> {
   readonly #commit: Commit | null;
@@ -39,7 +41,7 @@ export class Txn<K extends Bytes = Bytes> {
   readonly #else: readonly Step[];
   #isExtended = false;
 
-  /** Use `client.txn`, or `txn` for a nested transaction. */
+  /** @internal Use `client.txn`, or `txn` for a nested transaction. */
   constructor(
     commit: Commit | null,
     compares: readonly Compare[] = [],
@@ -91,7 +93,7 @@ export class Txn<K extends Bytes = Bytes> {
     }
   }
 
-  /** A nested transaction is built only now, because it may have been extended since it was nested. */
+  /** @internal A nested transaction is built only now, because it may have been extended since it was nested. */
   build(): Transaction {
     if (this.#isExtended) throw invalid(EXTENDED);
     const [then, otherwise] = [this.#then.map(toOperation), this.#else.map(toOperation)];
@@ -115,7 +117,7 @@ export function refuseArguments(given: readonly unknown[]): void {
   if (given.length > 0) throw invalid("txn() takes no arguments: write txn().if(…).then(…)");
 }
 
-/** Starts a nested transaction, to be passed to `then` or `else`. */
+/** Starts a nested transaction, to be passed to `then` or `else`. Transactions nest up to four levels deep. */
 export function txn<K extends Bytes = Bytes>(...none: readonly never[]): Txn<K> {
   refuseArguments(none);
   return new Txn<K>(null);

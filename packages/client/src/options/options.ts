@@ -10,16 +10,23 @@ import { toDialSettings } from "./dial-options.js";
 import { withClientDir } from "./tls-options.js";
 import type { SecureDial, TlsOptions } from "./tls-options.js";
 
+/** The options of {@link connect}. It needs `endpoints` or `clientDir`. */
 export interface ConnectOptions {
   /**
-   * The client addresses of one or more nodes, as `host:port` or `[ipv6]:port`. The client discovers the other nodes.
-   * An `https://` prefix on any address enables TLS for all nodes. An entry may also be a comma-separated list, as in
-   * `--endpoints` and RAFTKV_ENDPOINTS.
+   * The client addresses of one or more nodes, as `host:port`, `[ipv6]:port` or `[ipv6%zone]:port`. The client
+   * discovers the other nodes. An `https://` prefix on any address enables TLS for all nodes, and `http://` forbids it.
+   * An entry may also be a list with commas or spaces, as in `--endpoints` and RAFTKV_ENDPOINTS.
    */
   readonly endpoints: readonly string[];
-  /** A client's folder from `raftkv setup`, which supplies `endpoints` and `tls`. Renewed certificates are picked up. */
+  /**
+   * A client's folder from `raftkv setup`. It supplies `endpoints` and the fields of `tls`, unless you give those. Each
+   * new connection reads the certificates again, so renewed ones are picked up.
+   */
   readonly clientDir?: string | undefined;
-  /** Enables TLS for all nodes. A function is called for each new connection, which allows rotating certificates. */
+  /**
+   * Enables TLS for all nodes. A function is called for each new connection, which allows rotating certificates. If it
+   * then throws, the client reuses its last good result and emits the process warning `RAFTKV_TLS_NOT_RENEWED`.
+   */
   readonly tls?: TlsOptions | (() => TlsOptions) | undefined;
   /** The user to log in as. It may be set before the user exists or authentication is enabled. */
   readonly user?: string | undefined;
@@ -36,7 +43,10 @@ export interface ConnectOptions {
   readonly onMixedClusters?: ((reason: RaftKvError) => void) | undefined;
   /** Aborts `connect`. It has no effect once the client is connected. */
   readonly signal?: AbortSignal | undefined;
-  /** The name of this client in the nodes' logs. */
+  /**
+   * The name of this client in the nodes' logs and in the history, cut to 64 bytes. Defaults to `raftkv-client-PID`, of
+   * which the history leaves out the `-PID`.
+   */
   readonly clientName?: string | undefined;
   /** The timeout of one connection attempt, including the handshake. Defaults to 2,000 ms. */
   readonly connectTimeoutMs?: number | undefined;
@@ -45,7 +55,10 @@ export interface ConnectOptions {
    * waits, after the first handshake, for the other endpoints to report their cluster. Defaults to 150 ms.
    */
   readonly headStartMs?: number | undefined;
-  /** Drops a connection that has received nothing, not even a ping reply, for this long. Defaults to 2,500 ms. */
+  /**
+   * Drops a connection that has received nothing, not even a ping reply, for this long. Defaults to 2,500 ms. An idle
+   * client waits longer.
+   */
   readonly silenceTimeoutMs?: number | undefined;
   /** The size of the largest message accepted from a node. Defaults to 64 MiB. */
   readonly maxFrameBytes?: number | undefined;
@@ -54,22 +67,29 @@ export interface ConnectOptions {
    * priority over bulk data. Defaults to 1 MiB.
    */
   readonly maxBufferedBytes?: number | undefined;
+  // Upholds F3.
   /**
-   * Sends writes in a session, so that each is applied once however often it is retried (F3). Without a session, a
-   * write whose reply is lost fails with OUTCOME_UNKNOWN. Defaults to true.
+   * Sends writes in a session, so that each is applied once however often it is retried. Without a session, a write
+   * whose reply is lost fails with OUTCOME_UNKNOWN. Defaults to true.
    */
   readonly sessions?: boolean | undefined;
   /** How long the cluster keeps an inactive session. Defaults to 60,000 ms. */
   readonly sessionTtlMs?: number | undefined;
 }
 
+/** The options that every request takes. */
 export interface RequestOptions {
-  /** The timeout of the request in milliseconds, including retries. */
+  /**
+   * The timeout of the request in milliseconds, including retries. Defaults to the `timeoutMs` of `connect`, unless the
+   * method says otherwise.
+   */
   readonly timeoutMs?: number | undefined;
-  /** Aborts the wait. A write that was already sent may still be applied, so it fails with OUTCOME_UNKNOWN (C1). */
+  // Upholds C1.
+  /** Aborts the wait. A write that was already sent may still be applied, so it fails with OUTCOME_UNKNOWN. */
   readonly signal?: AbortSignal | undefined;
 }
 
+/** The options of `client.get`, which other reads share. */
 export interface GetOptions extends RequestOptions {
   /** `linearizable` (the default) sees every write acknowledged before the call. `serializable` may be stale. */
   readonly consistency?: "linearizable" | "serializable" | undefined;
@@ -77,6 +97,7 @@ export interface GetOptions extends RequestOptions {
   readonly revision?: number | undefined;
 }
 
+/** The options of `client.delete`. */
 export interface DeleteOptions extends RequestOptions {
   /** Includes the deleted entries in the result. */
   readonly previous?: boolean | undefined;
@@ -141,7 +162,10 @@ export interface Settings {
   readonly sessionTtlMs: number;
 }
 
-/** `connect` also accepts the endpoints as a single string, as read from an environment variable. */
+/**
+ * What {@link connect} takes: the {@link ConnectOptions}, in which `endpoints` may also be one string, as read from an
+ * environment variable, or be left to `clientDir`.
+ */
 export type GivenConnectOptions = Omit<ConnectOptions, "endpoints"> & {
   readonly endpoints?: ConnectOptions["endpoints"] | string | undefined;
 };

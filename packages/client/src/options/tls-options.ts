@@ -9,14 +9,21 @@ import { CLIENT_FILES, endpointsInFile } from "./endpoint-list.js";
 import { refuseUnknownFields } from "./option-names.js";
 import type { GivenConnectOptions } from "./options.js";
 
-/** The TLS settings of a client. Certificates and keys are PEM contents, not file names. */
+/**
+ * The TLS settings of a client. Certificates and keys are PEM contents, not file names. A malformed certificate causes
+ * INVALID_ARGUMENT.
+ */
 export interface TlsOptions {
-  /** The CA that signed the nodes' certificates, which may be an intermediate. Defaults to the CAs that Node.js trusts. */
+  /**
+   * The CA that signed the nodes' certificates, which may be an intermediate. Defaults to the CAs that Node.js trusts,
+   * including `NODE_EXTRA_CA_CERTS`.
+   */
   readonly ca?: Bytes | undefined;
   /** The client's certificate, for nodes that run with `--client-cert-auth`. It requires `key`. */
   readonly cert?: Bytes | undefined;
+  /** The private key of `cert`. */
   readonly key?: Bytes | undefined;
-  /** The host name to verify in a node's certificate. Defaults to the dialed address. */
+  /** The host name to verify in a node's certificate, for example behind a tunnel. Defaults to the dialed address. */
   readonly serverName?: string | undefined;
   /** Verifies the nodes' certificates. Defaults to true. If false, an attacker can read and modify all traffic. */
   readonly rejectUnauthorized?: boolean | undefined;

@@ -1,5 +1,6 @@
 // The optional fields of a job. They form one JSON object at the end of the job's header.
 
+/** A job begins only while none of a higher priority is waiting. */
 export type Priority = "high" | "normal" | "low";
 
 export interface Extras {

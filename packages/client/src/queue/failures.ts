@@ -7,8 +7,19 @@ const STACK = { frames: 6, characters: 1_000 };
 /** A registered symbol is the same in every copy of this library. */
 const PERMANENT = Symbol.for("raftkv.PermanentError");
 
-/** A handler throws this if another attempt cannot succeed. The job is then dead at once. */
+/**
+ * A handler throws this if another attempt cannot succeed. The job is then dead at once.
+ * @example
+ * ```ts
+ * import { PermanentError } from "raftkv";
+ *
+ * client.queue<{ to: string }>("mails").work((job) => {
+ *   if (!job.data.to.includes(".")) throw new PermanentError("the address is not valid");
+ * });
+ * ```
+ */
 export class PermanentError extends Error {
+  /** Always "PermanentError". */
   override name = "PermanentError";
 
   static {

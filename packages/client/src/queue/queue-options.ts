@@ -12,32 +12,45 @@ import { PRIORITIES } from "./extras.js";
 import type { Priority } from "./extras.js";
 import type { JobState } from "./observation/job-info.js";
 
+/** The options of `client.queue`. */
 export interface QueueOptions<Input = unknown, Output = Input> {
   /** Checks a job's data when the job is added, and again before a handler gets it. */
   readonly schema?: Schema<Input, Output> | undefined;
 }
 
+/** The options of a job, for `queue.add` and `queue.job`. */
 export interface JobOptions {
-  /** The job is not added while the queue has another job with this id. By default a unique id is generated. */
+  /**
+   * The job is not added while the queue has another job with this id. By default a unique id is generated. It has 1 to
+   * 256 bytes without control characters.
+   */
   readonly id?: string | undefined;
-  /** The time that must pass in the cluster before the job may begin. Defaults to 0. */
+  /** The time that must pass in the cluster before the job may begin, up to ten years. Defaults to 0. */
   readonly delayMs?: number | undefined;
-  /** The number of attempts after which the job is dead. Defaults to 5. */
+  /** The number of attempts after which the job is dead, from 1 to 1,000,000. Defaults to 5. */
   readonly attempts?: number | undefined;
   /** The pause after the first failed attempt. Each further failure doubles it, up to an hour. Defaults to 1,000. */
   readonly backoffMs?: number | undefined;
   /** A job begins only while none of a higher priority is waiting. Defaults to "normal". */
   readonly priority?: Priority | undefined;
-  /** The time for which the finished job and its result are kept. By default a finished job is removed. */
+  /**
+   * The time for which the finished job is kept, with what its handler returned. `wait` needs it. By default a finished
+   * job is removed. If the result is not JSON or does not fit into a value, the cause is kept in its place, and
+   * reported to `onError`.
+   */
   readonly keepMs?: number | undefined;
-  /** The id also counts as taken while a result is kept under it. It needs `id` and `keepMs`. Defaults to false. */
+  /**
+   * The id also counts as taken while a result is kept under it. It needs `id` and `keepMs`. Defaults to false. A
+   * handler may still enqueue its own successor.
+   */
   readonly once?: boolean | undefined;
 }
 
+/** The times of a schedule, and the options of the jobs that it adds. */
 export interface ScheduleOptions<Data = unknown> extends Omit<JobOptions, "id" | "delayMs" | "once"> {
-  /** Five fields, or six with the seconds in front. */
+  /** Five fields, six with the seconds in front, or a name such as `@daily`, in the syntax of Croner. */
   readonly cron: string;
-  /** An IANA name such as "Europe/Oslo". Defaults to "UTC". */
+  /** An IANA name such as "Europe/Oslo". Defaults to "UTC". An ambiguous abbreviation such as "BST" is refused. */
   readonly timeZone?: string | undefined;
   /** The data of every job. Defaults to null. */
   readonly data?: Data | undefined;
@@ -45,12 +58,17 @@ export interface ScheduleOptions<Data = unknown> extends Omit<JobOptions, "id" |
   readonly overlap?: boolean | undefined;
 }
 
+/** The options of `queue.list`. */
 export interface JobListOptions extends RequestOptions {
+  /** The state whose jobs are listed. */
   readonly state: JobState;
 }
 
+/** One attempt at a job, as its handler gets it. A copy such as `{ ...job }` has neither `postpone` nor `progress`. */
 export interface Job<Data = unknown> {
+  /** The job's id, which is the same in every attempt. Use it to make outside effects idempotent. */
   readonly id: string;
+  /** The data that the job was added with, as the queue's schema returns it. */
   readonly data: Data;
   /** The number of this attempt, starting at 1. */
   readonly attempt: number;
@@ -65,12 +83,17 @@ export interface Job<Data = unknown> {
   /** Aborts when the job is removed, its time is up or the worker loses its lease. The attempt's writes are then discarded. */
   readonly signal: AbortSignal;
   /**
-   * Makes the job wait for `delayMs` once the handler has returned. The attempt is not counted, and its writes are discarded.
-   * The call does not end the handler, so write `return job.postpone(…)`.
+   * Makes the job wait for `delayMs` once the handler has returned. The attempt is not counted, and its writes are
+   * discarded. The call does not end the handler, so write `return job.postpone(…)`. If the handler throws, the attempt
+   * fails as usual.
    * @throws {RaftKvError} INVALID_ARGUMENT.
    */
   readonly postpone: (delayMs: number) => void;
-  /** Shows a JSON value of up to 1 KiB to `queue.get`. It is sent in the background. @throws {RaftKvError} INVALID_VALUE. */
+  /**
+   * Shows a JSON value of up to 1 KiB to `queue.get` until the attempt ends. The latest value is sent in the
+   * background, at most four times a second. A value that JSON would change is dropped and reported.
+   * @throws {RaftKvError} INVALID_VALUE.
+   */
   readonly progress: (value: unknown) => void;
 }
 
@@ -80,20 +103,29 @@ export type JobHandler<Data = unknown, Result = unknown> = (
   tx: Stm,
 ) => Result | void | Promise<Result | void>;
 
-/** `job` names the attempt that has failed. It is null for an error of the worker itself. */
+/**
+ * Receives a worker's errors. `job` names the attempt that has failed. It is null for an error of the worker itself.
+ */
 export type WorkerErrorListener = (
   error: unknown,
   job: { readonly id: string; readonly attempt: number; readonly isDead: boolean } | null,
 ) => void;
 
+/** The options of `queue.work`. */
 export interface WorkerOptions {
   /** The number of handlers that may run at once, up to 1,000. Defaults to 1. */
   readonly concurrency?: number | undefined;
   /** The TTL of the worker's lease, after which the jobs of a dead worker return to the queue. Defaults to 10. */
   readonly ttlSeconds?: number | undefined;
-  /** Called for each failed attempt and each failed request. The default emits a process warning. */
+  /**
+   * Called for each failed attempt and each failed request. The default emits the process warning `RAFTKV_JOB_FAILED`
+   * or `RAFTKV_WORKER_ERROR`, and warns once a minute of a quota or an error that will pass.
+   */
   readonly onError?: WorkerErrorListener | undefined;
-  /** An attempt that takes longer is aborted and fails, and its place is free again. By default there is no limit. */
+  /**
+   * An attempt that takes longer is aborted and fails with TIMEOUT, and its place is free again. By default there is no
+   * limit.
+   */
   readonly timeLimitMs?: number | undefined;
   /** All workers that give this rate together begin at most `max` attempts in each window of `perMs`. */
   readonly rate?: Rate | undefined;
@@ -101,13 +133,23 @@ export interface WorkerOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+/**
+ * A limit that a queue's workers share. The windows are fixed, so twice `max` attempts can begin around the boundary of
+ * two.
+ */
 export interface Rate {
+  /** The number of attempts that may begin in one window. */
   readonly max: number;
+  /** The length of a window, up to ten years. */
   readonly perMs: number;
 }
 
+/** The options of `worker.close`. */
 export interface WorkerCloseOptions {
-  /** After this time the handlers are aborted, and their jobs return without losing an attempt. By default they may finish. */
+  /**
+   * After this time the handlers' signals are aborted with CLOSED, and their jobs return to their places without losing
+   * an attempt. `close` does not wait for the aborted handlers. By default they may finish.
+   */
   readonly graceMs?: number | undefined;
 }
 

@@ -60,15 +60,20 @@ function isJobOperation(data: unknown): boolean {
   return typeof data === "object" && data !== null && "nested" in data && "asText" in data && "op" in data;
 }
 
-/** A durable queue of jobs, which any number of programs may add to and work on (C15). */
+// Upholds C15.
+/**
+ * A durable queue of jobs, from `client.queue`, which any number of programs may add to and work on. A job that fails
+ * is tried again, and is dead after its last attempt. `timeoutMs` limits each request of a method, except for `wait`.
+ */
 export class Queue<Input = unknown, Output = Input, Result = unknown> {
+  /** The queue's name. */
   readonly name: string;
   /** The prefix of the client's namespace, which is empty outside of one. */
   readonly namespace: string;
   readonly #context: QueueContext;
   readonly #schema: Schema<Input, Output> | null;
 
-  /** Use `client.queue`. */
+  /** @internal Use `client.queue`. */
   constructor(
     client: QueueClient,
     shared: StreamContext,
@@ -83,9 +88,15 @@ export class Queue<Input = unknown, Output = Input, Result = unknown> {
   }
 
   /**
-   * Adds a job. `added` is false if the queue already has a job with that id, whether waiting, active or dead,
-   * or with `once`, if it keeps a result under that id.
-   * @throws {RaftKvError} INVALID_VALUE, and the errors of `put`.
+   * Adds a job, and resolves once it is stored. `added` is false if the queue already has a job with that id, whether
+   * waiting, active or dead, or with `once`, if it keeps a result under that id.
+   * @throws {RaftKvError} INVALID_VALUE if the data is not JSON or fails the schema, and the errors of `put`.
+   * @example
+   * ```ts
+   * const mails = client.queue<{ to: string }>("mails");
+   * await mails.add({ to: "ada@example.org" });
+   * await mails.add({ to: "bob@example.org" }, { id: "reminder-bob", delayMs: 3_600_000, attempts: 10 });
+   * ```
    */
   async add(
     data: Input,
@@ -118,9 +129,17 @@ export class Queue<Input = unknown, Output = Input, Result = unknown> {
   }
 
   /**
-   * Returns an operation that adds a job, for `txn().then()` or `tx.enqueue()`. If the id is taken, the operation does
-   * nothing and the rest of the transaction still commits.
+   * Returns an operation that adds a job, for `txn().then()`, `tx.enqueue()` or an appender. If the id is taken, the
+   * operation does nothing and the rest of the transaction still commits. The queue and the transaction must come from
+   * the same namespace.
    * @throws {RaftKvError} INVALID_ARGUMENT or INVALID_VALUE.
+   * @example
+   * ```ts
+   * import { put } from "raftkv";
+   *
+   * const mails = client.queue<{ order: number }>("mails");
+   * await client.txn().then(put("orders/7", "paid"), mails.job({ order: 7 })).commit(); // both, or neither
+   * ```
    */
   job(data: Input, options: JobOptions = NO_OPTIONS): JobOperation {
     JOB_OPTIONS.check("job", options, options === data ? data : undefined);
@@ -129,7 +148,23 @@ export class Queue<Input = unknown, Output = Input, Result = unknown> {
     return operation;
   }
 
-  /** Starts a worker, which runs until it or the client is closed. @throws {RaftKvError} INVALID_ARGUMENT. */
+  /**
+   * Starts a worker in the background, which runs until it or the client is closed. A job is done when the handler
+   * returns, and its attempt fails if the handler throws. A handler may run more than once for a job, but its writes to
+   * `tx` happen exactly once.
+   * @throws {RaftKvError} INVALID_ARGUMENT; CLOSED if the client is closed.
+   * @example
+   * ```ts
+   * const worker = client.queue<{ to: string }>("mails").work(
+   *   async (job, tx) => {
+   *     await fetch("http://localhost:8080/send", { method: "POST", body: job.data.to, signal: job.signal });
+   *     tx.increment("mails-sent"); // committed with the end of the job
+   *   },
+   *   { concurrency: 8 },
+   * );
+   * process.once("SIGTERM", () => void worker.close({ graceMs: 10_000 }));
+   * ```
+   */
   work(handler: JobHandler<Output, Result>, options: WorkerOptions = NO_OPTIONS): Worker {
     return new Worker(this.#context, this.#schema, handler as JobHandler, options);
   }
@@ -148,16 +183,20 @@ export class Queue<Input = unknown, Output = Input, Result = unknown> {
     return readStatus(this.#context, await timeOf(this.#context, request), request);
   }
 
-  /** Returns null if the queue has no such job, which is so for a finished one without `keepMs`. Fails like `client.get`. */
+  /**
+   * Returns a job, or null if the queue has none with this id, which is so for a finished one without `keepMs`. A job
+   * in the queue hides a done one with the same id. Fails like `client.get`.
+   */
   async get(id: string, options: RequestOptions = NO_OPTIONS): Promise<JobInfo | null> {
     const name = toName("job's id", id);
     const request = checkedRequestOptions("get", options);
     return readJob(this.#context, name, await timeOf(this.#context, request), request);
   }
 
+  // Upholds C34.
   /**
-   * Waits until a job is done or dead, and returns it. Returns null if the job is removed or unknown (C34).
-   * `timeoutMs` limits the whole wait, which otherwise outlasts every outage. The job goes on either way.
+   * Waits until a job that was added with `keepMs` is done or dead, and returns it. Returns null if the job is removed
+   * or unknown. `timeoutMs` limits the whole wait, which otherwise outlasts every outage. The job continues either way.
    * @throws {RaftKvError} INVALID_ARGUMENT if the job is unfinished and has no `keepMs`, INVALID_VALUE if its result
    * could not be stored, or TIMEOUT.
    */
@@ -170,7 +209,11 @@ export class Queue<Input = unknown, Output = Input, Result = unknown> {
     return job as JobInfo<Result> | null;
   }
 
-  /** Lists the jobs of one state, page by page. Fails like `get`. */
+  /**
+   * Lists the jobs of one state: waiting and delayed ones by priority and then by time, and dead and done ones by id.
+   * Each page has its own revision, so a job that changes its state meanwhile may be missed or listed twice. Fails like
+   * `get`.
+   */
   async *list(options: JobListOptions): AsyncGenerator<JobInfo, void, undefined> {
     LIST_OPTIONS.check("list", options);
     const state = toChoice("state", options?.state, JOB_STATES);
@@ -204,13 +247,17 @@ export class Queue<Input = unknown, Output = Input, Result = unknown> {
     return retryAllJobs(this.#context, checkedRequestOptions("retryAll", options));
   }
 
-  /** Ends the delay or backoff of a job. Returns false if no delayed job has this id. Fails like `put`. */
+  /**
+   * Ends the delay or backoff of a job. Returns false if no delayed job has this id. A job that begins meanwhile is
+   * left alone. Fails like `put`.
+   */
   async promote(id: string, options: RequestOptions = NO_OPTIONS): Promise<boolean> {
     return promoteJob(this.#context, toName("job's id", id), checkedRequestOptions("promote", options));
   }
 
   /**
-   * Removes a job in any state. Returns false if there is none. An active job's writes are discarded.
+   * Removes a job in any state, and a done one with the same id. Returns false if there is none. An active job's signal
+   * is aborted, and its writes are discarded.
    * @throws {RaftKvError} INVALID_ARGUMENT for a key of an ordered queue, and the errors of `put`.
    */
   async remove(id: string, options: RequestOptions = NO_OPTIONS): Promise<boolean> {
@@ -219,7 +266,8 @@ export class Queue<Input = unknown, Output = Input, Result = unknown> {
   }
 
   /**
-   * Removes the dead, the done or all jobs and items, in several transactions, and returns their number.
+   * Removes the dead, the done or all jobs and items, in several transactions, and returns their number. It may miss
+   * jobs that are added meanwhile. Schedules and a pause stay.
    * @throws {RaftKvError} INVALID_ARGUMENT for dead items, which others may wait behind, and the errors of `put`.
    */
   async purge(which: "dead" | "done" | "all", options: RequestOptions = NO_OPTIONS): Promise<number> {
@@ -230,8 +278,9 @@ export class Queue<Input = unknown, Output = Input, Result = unknown> {
     return purgeJobs(context, which, request, () => removeKeys(context, request));
   }
 
+  // Upholds C18.
   /**
-   * Keeps all workers from beginning jobs until `resume`. Running jobs go on, and jobs can still be added (C18).
+   * Keeps all workers from beginning jobs until `resume`. Running jobs continue, and jobs can still be added.
    * @throws {RaftKvError} the errors of `put`.
    */
   async pause(options: RequestOptions = NO_OPTIONS): Promise<void> {
@@ -243,9 +292,17 @@ export class Queue<Input = unknown, Output = Input, Result = unknown> {
     await deleteKey(this.#context, this.#context.layout.paused, checkedRequestOptions("resume", options));
   }
 
+  // Upholds C19.
   /**
-   * Makes the workers add a job at each time of a cron expression (C19). Returns false if the schedule was already as given.
+   * Makes the workers add a job at each time of a cron expression. Every copy of a service may call this at its start:
+   * it returns false, and writes nothing, if the schedule exists as it is given.
    * @throws {RaftKvError} INVALID_ARGUMENT, INVALID_VALUE, and the errors of `put`.
+   * @example
+   * ```ts
+   * const reports = client.queue<{ kind: string }>("reports");
+   * await reports.schedule("nightly", { cron: "0 3 * * *", timeZone: "Europe/Oslo", data: { kind: "sales" } });
+   * reports.work(async (job) => console.log(job.data.kind, job.scheduledAtMs));
+   * ```
    */
   async schedule(name: string, options: ScheduleOptions<Input> & RequestOptions): Promise<boolean> {
     SCHEDULE_OPTIONS.check("schedule", options);

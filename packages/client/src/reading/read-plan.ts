@@ -13,6 +13,10 @@ export type StreamPlace = { readonly seq: number } | { readonly timestampMs: num
 /** Where a read starts. `{ last: n }` selects the last n records, and "first" the oldest retained record. */
 export type StreamStart = StreamPlace | { readonly last: number } | "first";
 
+/**
+ * The options of `stream.read`. `maxQueuedBytes`, `onDisconnected` and `onConnected` apply once a reader with `follow`
+ * has reached the end of the stream.
+ */
 export interface StreamReadOptions
   extends StreamInfoOptions, Pick<WatchOptions, "maxQueuedBytes" | "onDisconnected" | "onConnected"> {
   /** Where to start, inclusive. Defaults to the first record, or to the last one when descending. */
@@ -23,8 +27,12 @@ export interface StreamReadOptions
   readonly limit?: number | undefined;
   /** The maximum total size of the bodies. The first record is returned even if it is larger. */
   readonly maxBytes?: number | undefined;
+  /** Defaults to "ascending". "descending" cannot be combined with `follow`. */
   readonly order?: "ascending" | "descending" | undefined;
-  /** Keeps waiting for new records, and for the stream to be created, even through outages. */
+  /**
+   * Keeps waiting for new records, and for the stream to be created, even through outages. It always needs a leader,
+   * whatever the `consistency`.
+   */
   readonly follow?: boolean | undefined;
   /** Skips records that were trimmed before they could be read, instead of failing with STREAM_TRIMMED. */
   readonly skipTrimmed?: boolean | undefined;

@@ -10,8 +10,9 @@ import type { ReadPlan } from "./read-plan.js";
 import type { StreamRecord } from "../model/records.js";
 import type { StreamContext } from "./stream-context.js";
 
+// Upholds C11.
 /**
- * The records of one stream, in order and without gaps or duplicates (C11). Iterate them once, either directly or with
+ * The records of one stream, in order and without gaps or duplicates. Iterate them once, either directly or with
  * `batches()`. Leaving the loop stops the read. With `follow`, closing the client ends the loop without an error.
  *
  * The loop throws STREAM_NOT_FOUND if the stream is missing or deleted, and STREAM_TRIMMED if trimming overtakes it.
@@ -23,11 +24,12 @@ export class StreamReading implements AsyncIterable<StreamRecord> {
   #isBegun = false;
   #isClosed = false;
 
-  /** Use `stream.read`. */
+  /** @internal Use `stream.read`. */
   constructor(context: StreamContext, name: Uint8Array, plan: ReadPlan) {
     this.#source = new ChunkSource(context, name, plan, this.#ending.signal);
   }
 
+  /** Yields the records one by one. */
   [Symbol.asyncIterator](): AsyncIterableIterator<StreamRecord, void, undefined> {
     const batches = this.batches();
     return new EventIterator<StreamRecord>({

@@ -14,6 +14,7 @@ import type { StreamListOptions } from "../model/stream-options.js";
 export interface StreamInfo<K extends Bytes = Bytes> extends Omit<WireInfo, "name" | "fence"> {
   /** The name, as a string if the request used a string. */
   readonly name: K;
+  /** The fencing token, or null if none is set. */
   readonly fence: string | null;
 }
 

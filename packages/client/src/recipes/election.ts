@@ -28,12 +28,14 @@ import { requestOptionsOf } from "./recipe-client.js";
 import { WaitingLine, isInLine } from "./waiting-line.js";
 import type { LineEntry } from "./waiting-line.js";
 
+/** The options of `client.election`. */
 export interface ElectionOptions extends MarginOption {
   /** How long an unresponsive leader keeps its leadership. Defaults to 10 seconds. */
   readonly ttlSeconds?: number | undefined;
 }
 
-type ObserveOptions = Pick<RequestOptions, "signal">;
+/** The options of `election.observe` and `election.run`, which continue until `signal` aborts. */
+export type ObserveOptions = Pick<RequestOptions, "signal">;
 
 const ELECTION_OPTIONS = new OptionNames<ElectionOptions>(
   { ttlSeconds: true, marginPercent: true },
@@ -61,8 +63,11 @@ export interface Leadership {
  * An election has at most one leader, which any client can look up. Candidates lead in the order in which they
  * campaigned, and share their queue with a lock of the same name. The leader's key holds the leader's value. The create
  * revision of that key is the fencing token.
+ *
+ * This object is one candidate, which can campaign again after it has resigned or lost its leadership.
  */
 export class Election {
+  /** The name that all candidates of this election share. */
   readonly name: string;
   readonly #client: RecipeClient;
   readonly #closed: AbortSignal | null;
@@ -75,7 +80,7 @@ export class Election {
   /** The queue entry of this candidate's latest leadership, which may have ended. Null until it first wins. */
   #entry: LineEntry | null = null;
 
-  /** Use `client.election`. @param closed aborts when the client is closed. */
+  /** @internal Use `client.election`. `closed` aborts when the client is closed. */
   constructor(
     client: RecipeClient,
     name: string,
@@ -93,6 +98,7 @@ export class Election {
 
   /**
    * Enters the election and resolves once this candidate is the leader. Without `timeoutMs` it waits indefinitely.
+   * `value` is what observers see, such as this candidate's address.
    * @throws {RaftKvError} TIMEOUT; INVALID_ARGUMENT if this candidate is already campaigning or leading.
    */
   async campaign(value: Bytes = "", options: RequestOptions = NO_OPTIONS): Promise<Leadership> {
@@ -106,8 +112,12 @@ export class Election {
   /**
    * Campaigns, runs `task` while this candidate leads, and campaigns again after a loss, once the task has ended. The
    * task's signal aborts when the leadership ends, for whatever cause. A task that returns early keeps the leadership.
-   * The run resolves when it is stopped by `options.signal`, by `resign` or by closing the client.
-   * @throws the task's error, after resigning, or the errors of `campaign`. After the task's abort, it only warns.
+   * One that continues for 20 seconds after the abort causes the process warning `RAFTKV_LONG_WAIT`.
+   *
+   * The run resolves when it is stopped. `options.signal` hands the leadership on after the task has ended, and
+   * `resign` at once. If you close the client instead, the next candidate waits for the lease to expire.
+   * @throws the task's error, after resigning, or the errors of `campaign`. Once the task's signal has aborted, any
+   * error but that abort only causes the warning `RAFTKV_TASK_FAILED`.
    */
   async run(
     value: Bytes,
@@ -217,8 +227,8 @@ export class Election {
   }
 
   /**
-   * Hands leadership to the next candidate. It does nothing if this candidate is not the leader, but it always stops
-   * a `run`.
+   * Hands leadership to the next candidate at once. It does nothing if this candidate is not the leader, but it always
+   * stops a `run`. If the leadership was lost, it resolves with the process warning `RAFTKV_LOCK_LOST`.
    * @throws {RaftKvError} the errors of `put`. The next candidate then takes over when the lease expires.
    */
   async resign(options: RequestOptions = NO_OPTIONS): Promise<void> {

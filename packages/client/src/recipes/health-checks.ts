@@ -8,7 +8,10 @@ const TIMEOUT_STEPS = 10;
 /** A check often throws a few times while its service starts. */
 const ERRORS_BEFORE_WARNING = 5;
 
-/** Tells whether a service can take requests. Its signal aborts when its answer is no longer wanted. */
+/**
+ * Tells whether a service can take requests. The check fails if it throws, returns a failed `Response` or a falsy value
+ * other than undefined, or takes more than a third of the registration's TTL, which aborts `signal`.
+ */
 export type Health = (signal: AbortSignal) => unknown;
 
 /** A check passes unless it throws, is late, or returns a failed `Response` or a falsy value other than undefined. */

@@ -21,6 +21,7 @@ type Client = KeyValueClient & {
   stm<Result>(body: StmBody<Result>, options?: RequestOptions): Promise<Result>;
 };
 
+/** The options of `client.json`. */
 export interface JsonOptions<Input = unknown, Output = Input> {
   /** Is put in front of every name to form its key. Defaults to no prefix. */
   readonly prefix?: string | undefined;
@@ -28,17 +29,21 @@ export interface JsonOptions<Input = unknown, Output = Input> {
   readonly schema?: Schema<Input, Output> | undefined;
 }
 
+/** Selects a page of JSON values. */
 export interface JsonPageOptions extends RequestOptions {
   /** Lists only the names that begin with this. */
   readonly prefix?: string | undefined;
   /** The `next` of the page before. Null or an empty text asks for the first page. */
   readonly after?: string | null | undefined;
-  /** Defaults to 100. */
+  /** The maximum number of entries. Defaults to 100. */
   readonly limit?: number | undefined;
+  /** The order of the names. Defaults to "ascending". */
   readonly order?: "ascending" | "descending" | undefined;
 }
 
+/** One page of JSON values. */
 export interface JsonPage<Output> {
+  /** The names, without the prefix of `client.json`, and their values. */
   readonly entries: readonly [name: string, value: Output][];
   /** The `after` for the next page, or null if this is the last. */
   readonly next: string | null;
@@ -46,8 +51,11 @@ export interface JsonPage<Output> {
 
 /** The same values within a transaction. Reads see its writes, which take effect when it commits. */
 export interface JsonInTransaction<Input, Output> {
+  /** Returns the value, or null if the key does not exist. */
   get(name: string): Promise<Output | null>;
+  /** Sets the value when the transaction commits. `fields` are those of `tx.put`. */
   put(name: string, value: Input, fields?: Parameters<Stm["put"]>[2]): void;
+  /** Deletes the key when the transaction commits. */
   delete(name: string): void;
 }
 
@@ -57,14 +65,17 @@ const JSON_OPTIONS = new OptionNames<JsonOptions>({ prefix: true, schema: true }
 /** For each transaction, the stored bytes of the keys whose values a schema has altered as it read them. */
 const ALTERED = new WeakMap<Stm, Map<string, Uint8Array>>();
 
-/** The JSON values under a prefix. Besides the errors of the client's calls, every method can fail with INVALID_VALUE. */
+/**
+ * The JSON values under a prefix, from `client.json`. Every method can fail like the client's calls, or with
+ * INVALID_VALUE, whose `cause` has the schema's issues.
+ */
 export class JsonValues<Input = unknown, Output = Input> {
   readonly #client: Client;
   readonly #namespace: string;
   readonly #prefix: string;
   readonly #schema: Schema<Input, Output> | null;
 
-  /** Use `client.json`. */
+  /** @internal Use `client.json`. */
   constructor(client: Client, namespace: string, options: JsonOptions<Input, Output>) {
     JSON_OPTIONS.check("json", options);
     this.#client = client;
@@ -79,6 +90,7 @@ export class JsonValues<Input = unknown, Output = Input> {
     return kv === null ? null : this.#decode(kv);
   }
 
+  /** Stores a value as JSON, and replaces all of the earlier one. */
   async put(
     name: string,
     value: Input,
@@ -92,7 +104,7 @@ export class JsonValues<Input = unknown, Output = Input> {
     return put(this.#keyOf(name), encodeJson(value, this.#schema), this.#withKey(name, fields));
   }
 
-  /** Returns whether the key existed. */
+  /** Deletes a value, and returns whether its key existed. */
   async delete(name: string, options: RequestOptions = NO_OPTIONS): Promise<boolean> {
     return (await this.#client.delete(this.#keyOf(name), this.#withKey(name, options))).deleted > 0;
   }
@@ -116,7 +128,11 @@ export class JsonValues<Input = unknown, Output = Input> {
     }, options);
   }
 
-  /** Returns these values within the transaction of `stm` or of a job's handler. @throws {RaftKvError} INVALID_ARGUMENT. */
+  /**
+   * Returns these values within the transaction of `stm` or of a job's handler, which must come from the same
+   * namespace.
+   * @throws {RaftKvError} INVALID_ARGUMENT.
+   */
   in(tx: Stm): JsonInTransaction<Input, Output> {
     if (!(tx instanceof Attempt)) throw invalid("in() takes the transaction that stm() or a worker passes");
     // The transaction would put its own prefix in front, and so reach other keys than this object's.

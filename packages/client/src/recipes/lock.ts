@@ -11,19 +11,24 @@ import type { RequestOptions } from "../options/options.js";
 import { WaitingLine } from "./waiting-line.js";
 import type { LineEntry } from "./waiting-line.js";
 
+/** The options of `client.lock` and `client.withLock`. */
 export interface LockOptions extends MarginOption {
-  /** How many may hold the lock while this caller does, itself included. Defaults to 1, and readers pass `Infinity`. */
+  /**
+   * How many may hold the lock while this caller does, itself included. Defaults to 1. A larger whole number makes the
+   * lock a semaphore. For a read-write lock, readers pass `Infinity` and writers 1.
+   */
   readonly holders?: number | undefined;
   /** How long the lock stays held after its holder becomes unresponsive. Defaults to 10 seconds. */
   readonly ttlSeconds?: number | undefined;
   /** How long to wait for the lock before failing with TIMEOUT. By default there is no limit. */
   readonly timeoutMs?: number | undefined;
-  /** Aborts the wait for the lock. */
+  /** Aborts the wait for the lock. The caller then leaves the queue at once, as after a timeout. */
   readonly signal?: AbortSignal | undefined;
   /** Waits until the lock is free, which is the default. See `TryLockOptions` for `wait: false`. */
   readonly wait?: true | undefined;
 }
 
+/** The options of a `client.lock` that does not wait. */
 export interface TryLockOptions extends Omit<LockOptions, "wait"> {
   /** Returns null if the lock is held. `timeoutMs` limits the whole attempt; each request keeps the default timeout. */
   readonly wait: false;
@@ -37,7 +42,12 @@ const LOCK_OPTIONS = new OptionNames<LockOptions | TryLockOptions>({
   holders: true,
 });
 
+/**
+ * A lock that this client holds, from `client.lock` or `client.withLock`. The client renews it in the background until
+ * `release`. It can still be lost, for example in a long outage, so stop your work when `signal` aborts.
+ */
 export class Lock {
+  /** The name that the lock was acquired with. */
   readonly name: string;
   /**
    * The fencing token, which is the revision at which the holder joined the queue. Every later holder has a larger
@@ -45,11 +55,22 @@ export class Lock {
    * expired during a pause can do no harm. Holders that share the lock have different tokens, all of them valid.
    */
   readonly token: number;
-  /** The holder's key. To fence a transaction, compare this key's create revision with `token`. */
+  /**
+   * The holder's key. To fence a transaction, compare this key's create revision with `token`.
+   * @example
+   * ```ts
+   * import { compare, put } from "raftkv";
+   *
+   * await client.withLock("report", (lock) => {
+   *   const isStillHeld = compare(lock.key).createRevision.equals(lock.token);
+   *   return client.txn().if(isStillHeld).then(put("reports/today", "done")).commit();
+   * });
+   * ```
+   */
   readonly key: string;
   readonly #entry: LineEntry;
 
-  /** Use `client.lock`. */
+  /** @internal Use `client.lock`. */
   constructor(name: string, entry: LineEntry) {
     this.name = name;
     this.token = entry.token;
@@ -73,7 +94,8 @@ export class Lock {
   }
 
   /**
-   * Releases the lock to the next waiter. If it finds the lock lost, it aborts `signal` and warns.
+   * Releases the lock to the next waiter. If it finds the lock lost, it aborts `signal` and resolves, with the process
+   * warning `RAFTKV_LOCK_LOST`.
    * @throws {RaftKvError} the errors of `put`. The lock is then released when its lease expires.
    */
   async release(options: RequestOptions = NO_OPTIONS): Promise<void> {
@@ -86,7 +108,7 @@ export class Lock {
     return this.#entry.lease.releaseAndJudge(onFailure);
   }
 
-  /** Releases the lock. A failure is ignored, as it would hide the work's outcome, and the lease expires anyway. */
+  /** Releases the lock at the end of an `await using` block. A failure is ignored, because the lease expires anyway. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.release().catch(() => {});
   }

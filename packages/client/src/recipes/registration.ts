@@ -28,12 +28,13 @@ import { keyAfter } from "./line-scanner.js";
 import { pause, willPass } from "../base/passing.js";
 import { INNER } from "../watch/open-watch.js";
 
+/** The options of `client.register`. `timeoutMs` and `signal` limit only the wait of that call. */
 export interface RegisterOptions extends RequestOptions {
   /** How long the key outlasts a process that has died or frozen. Defaults to 10 seconds. */
   readonly ttlSeconds?: number | undefined;
   /**
-   * Is called every third of the TTL, and has that long to answer. The key is withdrawn while it throws, is late or
-   * returns false.
+   * Called every third of the TTL, and every second while it fails. The key is withdrawn while the check fails. Five
+   * errors or late answers in a row cause the process warning `RAFTKV_UNHEALTHY`.
    */
   readonly health?: Health | undefined;
 }
@@ -59,10 +60,11 @@ const REGISTER_OPTIONS = new OptionNames<RegisterOptions>({
 /** A timer cannot wait for a third of the longest TTL. */
 const HEALTH_INTERVAL_MS_MAX = 3_600_000;
 
+// One loop compares the key with what it should be, repairs it, and sleeps until the key, the lease, the value or the
+// health changes. The key is only ever removed by revoking the lease, which leaves another instance's key alone (C24).
 /**
- * A key that stays present while this process lives and is healthy. One loop compares the key with what it should be,
- * mends it, and sleeps until the key, the lease, the value or the health changes. The key is only ever removed by
- * revoking the lease, which leaves another instance's key alone (C24).
+ * A key that stays present while this process lives and is healthy, from `client.register`. The client writes the key
+ * again if it was lost.
  */
 export class Registration {
   readonly #key: Uint8Array;
@@ -134,7 +136,10 @@ export class Registration {
     }
   }
 
-  /** Whether the cluster has this instance's key, as far as this process can know. It is false in a long outage. */
+  /**
+   * Whether the cluster has this instance's key, as far as this process can know. It is false in a long outage,
+   * although the key usually survives that.
+   */
   get registered(): boolean {
     return this.#owner === "this" && (this.#lease?.remainingMs ?? 0) > 0;
   }
@@ -153,7 +158,8 @@ export class Registration {
 
   /**
    * Withdraws the key for good, unless another instance has taken it over. A failure must not break a program's
-   * shutdown, so it only causes a warning. The key then disappears when its lease expires.
+   * shutdown, so it only causes the process warning `RAFTKV_NOT_WITHDRAWN`. The key then stays until its TTL runs out,
+   * as it does if you only close the client.
    */
   async close(options: RequestOptions = NO_OPTIONS): Promise<void> {
     REQUEST_OPTIONS.check("close", options);
@@ -166,6 +172,7 @@ export class Registration {
     });
   }
 
+  /** Withdraws the key at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

@@ -29,7 +29,11 @@ const PUT_FIELDS = new OptionNames<StmPutFields>(
 /** These calls take no options, but plain JavaScript may pass those of the client's call of the same name. */
 const NO_FIELDS = new OptionNames<object>({}, { mayBeCallback: true });
 
-/** The transaction through which the body of `client.stm` reads and writes. */
+/**
+ * The transaction through which the body of `client.stm`, a job's handler or a stream's consumer reads and writes.
+ * Writes are collected, and applied at the commit. If you write a key twice, the last write wins, except that an
+ * increment adds to the earlier write. A key that you write without reading it never causes a conflict.
+ */
 export interface Stm {
   /**
    * Reads a key at the revision of the transaction's first read. A key that this transaction has put is returned with
@@ -52,10 +56,21 @@ export interface Stm {
   delete(key: Bytes): void;
   /** Appends records when the transaction commits. If a condition fails, `stm` rejects with APPEND_CONDITION. */
   append(stream: Bytes, records: readonly NewRecord[], conditions?: AppendConditions): void;
-  /** Adds a job from `queue.job()` when the transaction commits, unless the queue already has its id. */
+  /**
+   * Adds a job from `queue.job()` when the transaction commits, unless the queue already has its id.
+   * @example
+   * ```ts
+   * const mails = client.queue<{ order: number }>("mails");
+   * await client.stm((tx) => {
+   *   tx.put("orders/7", "paid");
+   *   tx.enqueue(mails.job({ order: 7 })); // both happen, or neither
+   * });
+   * ```
+   */
   enqueue(job: JobOperation): void;
 }
 
+/** The function that `client.stm` runs. It runs again after a conflict, so it must be safe to repeat. */
 export type StmBody<Result> = (tx: Stm) => Promise<Result> | Result;
 
 /** An internal body, which may use all of `Attempt` and not only `Stm`. */

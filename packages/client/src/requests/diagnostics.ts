@@ -7,6 +7,7 @@ import { Op } from "@raftkv/protocol";
  * retries. It names no key, because keys such as a session's id are secrets.
  */
 export interface RequestMessage {
+  /** The kind of request, such as "put" or "txn". */
   readonly operation: string;
   /** This is set at the end if the request has failed. */
   error: unknown;

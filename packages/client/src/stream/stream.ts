@@ -39,11 +39,12 @@ import type { StreamWriterOptions } from "./writer.js";
  * method can fail like `client.put` or `client.get`, or with NOT_UPGRADED.
  */
 export class Stream<K extends Bytes = Bytes> {
+  /** The stream's name, as it was given. */
   readonly name: K;
   readonly #name: Uint8Array;
   readonly #context: StreamContext;
 
-  /** Use `client.stream`. */
+  /** @internal Use `client.stream`. */
   constructor(context: StreamContext, name: K) {
     this.#name = toStreamName(name);
     this.#context = context;
@@ -92,19 +93,36 @@ export class Stream<K extends Bytes = Bytes> {
     return new StreamWriter(this.#context, this.#name, options);
   }
 
-  /** Returns the records for a `for await` loop. Throws INVALID_ARGUMENT at once; the loop throws all other errors. */
+  /**
+   * Returns the records for a `for await` loop. Throws INVALID_ARGUMENT at once; the loop throws all other errors.
+   *
+   * Nothing is fetched until the loop starts. The reader then stays one page ahead of it.
+   * @example
+   * ```ts
+   * const events = client.stream("events");
+   * for await (const record of events.read({ from: { last: 10 }, follow: true })) console.log(record.text());
+   * ```
+   */
   read(options: StreamReadOptions = NO_OPTIONS): StreamReading {
     return new StreamReading(this.#context, this.#name, toReadPlan(options, this.#context.timeoutMs));
   }
 
+  // Upholds C12.
   /**
    * Calls `handler` for each record, inside an `stm` transaction that also advances the position stored in the key
    * `position`. The handler's writes through that transaction take effect exactly once per record, however many
-   * consumers run or crash (C12). If several consumers share a position, one is active and the others stand by.
+   * consumers run or crash. If several consumers share a position, one is active and the others stand by.
    *
    * If the handler throws, `consume` rejects with that error and sets its `recordSeq` to the record's sequence number.
+   * It runs until `signal` aborts or the client is closed, unless you pass `end` or `follow: false`.
    * @throws {RaftKvError} the errors of `read`; NOT_A_NUMBER if the key holds no position; with `follow: false`,
    * TIMEOUT if a record's transaction keeps conflicting with other writers.
+   * @example
+   * ```ts
+   * await client.stream("events").consume("positions/counter", (record, tx) => {
+   *   tx.increment(`counts/${record.text()}`); // exactly once for each record
+   * });
+   * ```
    */
   consume(
     position: Bytes,
@@ -140,7 +158,10 @@ export class Stream<K extends Bytes = Bytes> {
     return lagOf(this, this.#context, position, options);
   }
 
-  /** Removes all records with a sequence number below `seq`. @throws {RaftKvError} STREAM_NOT_FOUND. */
+  /**
+   * Removes all records with a sequence number below `seq`. Readers that start afterwards no longer see them.
+   * @throws {RaftKvError} STREAM_NOT_FOUND.
+   */
   async trim(seq: number, options: RequestOptions = NO_OPTIONS): Promise<StreamInfo<K>> {
     REQUEST_OPTIONS.check("trim", options);
     return this.#infoAfterChange(
@@ -148,7 +169,10 @@ export class Stream<K extends Bytes = Bytes> {
     );
   }
 
-  /** Sets the fencing token, or clears it with null. Appends that carry a different token are then rejected. */
+  /**
+   * Sets the fencing token, of up to 256 bytes, or clears it with null. Appends that carry a different token are then
+   * rejected.
+   */
   async fence(token: string | null, options: RequestOptions = NO_OPTIONS): Promise<StreamInfo<K>> {
     REQUEST_OPTIONS.check("fence", options);
     // An accidental `undefined` must not clear the fence.
@@ -156,7 +180,10 @@ export class Stream<K extends Bytes = Bytes> {
     return this.#infoAfterChange(await this.#change({ kind: "fence", fence }, options));
   }
 
-  /** Deletes the stream and its records. The name can be reused once the leader has removed all the records. */
+  /**
+   * Deletes the stream and its records. Until the leader has removed all of them, reusing the name fails with
+   * STREAM_DELETING.
+   */
   async delete(options: RequestOptions = NO_OPTIONS): Promise<{ readonly deleted: boolean }> {
     REQUEST_OPTIONS.check("delete", options);
     return { deleted: (await this.#change({ kind: "delete" }, options)).existed };

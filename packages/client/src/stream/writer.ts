@@ -33,7 +33,10 @@ export interface StreamWriterOptions extends AppendConditions {
   readonly pipelineSize?: number | undefined;
   /** How long a partial batch waits for more appends. By default it is sent at the end of the event-loop turn. */
   readonly lingerMs?: number | undefined;
-  /** The maximum number of records that are combined into a batch. Defaults to the cluster's limit. */
+  /**
+   * The maximum number of records that are combined into a batch. Defaults to the cluster's limit. One append is never
+   * split.
+   */
   readonly maxBatchRecords?: number | undefined;
   /** The maximum number of bytes that are combined into a batch. Defaults to 256 KiB. */
   readonly maxBatchBytes?: number | undefined;
@@ -70,16 +73,16 @@ interface SentBatch extends Pick<Batch<Ticket>, "members"> {
   outcome: AppendResult | RaftKvError | null;
 }
 
+// An append waits in `#unsent`, moves to `#sentBatches` as part of a batch, and is finally reported to its caller (F3).
+// A full batch is sent once the pipeline has capacity. A partial one first waits for the timer in `#linger`, or without
+// `lingerMs` for a `setImmediate` (`#hasImmediate`). The end of that wait sets `#isDue`.
 /**
- * Appends to one stream in call order. Each append is atomic and applied exactly once, even across reconnects and
- * leader changes. Appends made in one event-loop turn, or while the pipeline is full, are sent as one batch. An append
- * is applied only if all earlier ones were, so the first failed batch ends the writer (F3).
- *
- * An append waits in `#unsent`, moves to `#sentBatches` as part of a batch, and is finally reported to its caller. A
- * full batch is sent once the pipeline has capacity. A partial one first waits for the timer in `#linger`, or without
- * `lingerMs` for a `setImmediate` (`#hasImmediate`). The end of that wait sets `#isDue`.
+ * Appends to one stream in call order, from `stream.writer`. Each append is atomic and applied exactly once, even
+ * across reconnects and leader changes. Appends made in one event-loop turn, or while the pipeline is full, are sent as
+ * one batch. An append is applied only if all earlier ones were, so the first failed batch ends the writer.
  */
 export class StreamWriter {
+  /** The maximum number of batches in flight. */
   readonly pipelineSize: number;
   readonly #context: StreamContext;
   readonly #lingerMs: number;
@@ -103,7 +106,7 @@ export class StreamWriter {
   #failure: RaftKvError | null = null;
   #closed = false;
 
-  /** Use `stream.writer`. */
+  /** @internal Use `stream.writer`. */
   constructor(context: StreamContext, name: Uint8Array, options: StreamWriterOptions) {
     WRITER_OPTIONS.check("writer", options);
     this.#context = context;
@@ -121,12 +124,17 @@ export class StreamWriter {
   }
 
   /**
-   * Appends records, which are copied immediately. Without a callback, the promise resolves when they are durable. With
-   * a callback, it resolves when the writer has capacity for more, and the callback gets the outcome in call order.
+   * Appends records, which are copied immediately, and resolves when they are durable.
    * @throws {RaftKvError} INVALID_ARGUMENT or TOO_LARGE, which reject only these records; CLOSED if the writer is
-   * closed or has failed (see `cause`). Without a callback, also the errors of `stream.append`.
+   * closed or has failed (see `cause`); the errors of `stream.append`.
    */
   append(records: readonly NewRecord[]): Promise<AppendResult>;
+  /**
+   * Appends records, which are copied immediately, and resolves when the writer has capacity for more. `callback` gets
+   * the outcome, in call order.
+   * @throws {RaftKvError} INVALID_ARGUMENT or TOO_LARGE, which reject only these records; CLOSED if the writer is
+   * closed or has failed (see `cause`).
+   */
   append(records: readonly NewRecord[], callback: WriterCallback): Promise<void>;
   append(records: readonly NewRecord[], callback: WriterCallback | null = null): Promise<unknown> {
     if (callback === null) {
@@ -158,7 +166,8 @@ export class StreamWriter {
   }
 
   /**
-   * Stops accepting appends, and resolves when every append has been reported as a success or a failure.
+   * Stops accepting appends, and resolves when every append has been reported as a success or a failure. Unlike
+   * `flush`, it does not reject if an append has failed.
    * @throws {RaftKvError} TIMEOUT if some append is still unanswered. The writer is closed anyway.
    */
   async close(options: RequestOptions = NO_OPTIONS): Promise<void> {
@@ -167,6 +176,7 @@ export class StreamWriter {
     await waitWithin(this.#settled(), options, notSettled);
   }
 
+  /** Closes the writer at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

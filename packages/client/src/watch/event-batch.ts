@@ -2,7 +2,10 @@ import type { WatchEvent as WireEvent, KeyValue as WireKeyValue, WatchEvents } f
 import type { Bytes } from "../base/bytes.js";
 import { KeyValue, keyFromReply } from "../model/key-value.js";
 
-/** A change to one key. */
+/**
+ * A change to one key. `kv` is the new entry after a put, and null after a deletion or expiry. A client's watches share
+ * their events, so copy one before you modify it or transfer its buffer.
+ */
 export type WatchEvent<K extends Bytes = Bytes> =
   | {
       readonly kind: "put";

@@ -10,22 +10,25 @@ import type { WatchSet } from "./watch-set.js";
 import { closedError } from "../requests/outcome.js";
 import { whenAborted } from "../base/when-aborted.js";
 
+/** The options of `client.watch`. */
 export interface WatchOptions {
   /** The first revision to report. If omitted or 0, the watch reports only future changes. */
   readonly fromRevision?: number | undefined;
   /** Includes the key's previous entry in each event. */
   readonly previous?: boolean | undefined;
-  /** `noPut` omits put events, and `noDelete` omits delete events. */
+  /** Omits put events. */
   readonly noPut?: boolean | undefined;
+  /** Omits delete events. */
   readonly noDelete?: boolean | undefined;
   /** Omits the keys in which streams store their records. */
   readonly skipStreams?: boolean | undefined;
+  /** Ends the watch. The loop then throws the signal's reason. */
   readonly signal?: AbortSignal | undefined;
   /** The size of unconsumed events at which the watch pauses until the loop catches up. Defaults to 16 MiB. */
   readonly maxQueuedBytes?: number | undefined;
   /**
-   * Called when no up-to-date node has served the watch for the client's `timeoutMs`. The reason lists the state of
-   * each endpoint. The watch keeps reconnecting and misses no events.
+   * Called once an outage, a quota or a refused password has stopped the watch for the client's `timeoutMs`. The reason
+   * lists the state of each endpoint. The watch keeps reconnecting and misses no events.
    */
   readonly onDisconnected?: ((reason: RaftKvError) => void) | undefined;
   /** Called when the watch has reconnected after `onDisconnected`. */
@@ -35,12 +38,14 @@ export interface WatchOptions {
 /** Why a watch ended. "closed" means that the program called `close` or left the loop. */
 export type WatchEndReason = "closed" | "clientClosed" | "aborted" | "failed";
 
+// Upholds F6.
 /**
- * The changes to a range of keys, in order and without gaps or duplicates (F6), even across reconnects and leader
- * changes. Iterate it once, either directly or with `transactions()`. Leaving the loop closes the watch.
+ * The changes to a range of keys, in order and without gaps or duplicates, even across reconnects and leader changes.
+ * Iterate it once, either directly or with `transactions()`. Leaving the loop closes the watch.
  *
  * When the client is closed, the loop receives the buffered events and ends without an error (see `endReason`). The
- * loop throws COMPACTED, with `floor`, if events were compacted before it could receive them.
+ * loop throws COMPACTED, with `floor`, if events were compacted before it could receive them. Compaction does not break
+ * an idle watch.
  */
 export class Watch<K extends Bytes = Bytes> implements AsyncIterable<WatchEvent<K>> {
   /** Resolves with the store revision at which the watch started. Rejects if the watch ends before it starts. */
@@ -52,7 +57,7 @@ export class Watch<K extends Bytes = Bytes> implements AsyncIterable<WatchEvent<
   readonly #forgetSignal: () => void;
   #endReason: WatchEndReason | null = null;
 
-  /** Use `client.watch`. */
+  /** @internal Use `client.watch`. */
   constructor(
     set: WatchSet,
     query: WatchQuery,
@@ -91,7 +96,8 @@ export class Watch<K extends Bytes = Bytes> implements AsyncIterable<WatchEvent<
 
   /**
    * The first revision that was not fully delivered, or 0 if the watch has not started. It stays valid after the loop
-   * ends. Pass it as `fromRevision` to resume without missing events.
+   * ends. Pass it as `fromRevision` to resume without missing events. A partly received transaction is then delivered
+   * again in full.
    */
   get nextRevision(): number {
     return this.#feed.firstUndelivered;
@@ -102,6 +108,7 @@ export class Watch<K extends Bytes = Bytes> implements AsyncIterable<WatchEvent<
     return this.#endReason;
   }
 
+  /** Yields the events one by one. */
   [Symbol.asyncIterator](): AsyncIterableIterator<WatchEvent<K>, void, undefined> {
     return new EventIterator({
       take: (consumer) => this.#take(consumer),
@@ -132,6 +139,7 @@ export class Watch<K extends Bytes = Bytes> implements AsyncIterable<WatchEvent<
     this.#set.end(this.#feed, null);
   }
 
+  /** Closes the watch at the end of an `await using` block. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.close();
   }

@@ -11,8 +11,11 @@ const RECHECK_MS = 5_000;
 
 type Members = () => readonly { readonly name: string; readonly peer: string }[];
 
+/** A member whose host name cannot be looked up, or only slowly. */
 export interface LookupTrouble {
+  /** The member's name. */
   readonly member: string;
+  /** What is wrong with the lookup. */
   readonly reason: string;
 }
 

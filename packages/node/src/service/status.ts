@@ -1,7 +1,6 @@
 import type { LeaderLeaseSettings } from "@raftkv/protocol";
 import { StoreClosedError, StoreCorruptError } from "@raftkv/store";
 import type { StateHash, Store } from "@raftkv/store";
-import type { MemberRecord } from "../data-dir/records/node-record.js";
 import type { Authority } from "../auth/authority.js";
 import type { NodeBackup } from "../backup/node-backup.js";
 import type { BackupPromise } from "../backup/promise/findings.js";
@@ -23,14 +22,21 @@ import type { NearLimit } from "./holders/limit-findings.js";
 
 /** The response of `GET /v1/status`. Indexes and revisions are 0 until the cluster has formed. */
 export interface NodeStatus {
+  /** The node's name as a member. */
   readonly name: string;
+  /** The id of this node's data directory as a server of the cluster. */
   readonly serverId: string;
+  /** The cluster's id, or null until the node belongs to one. */
   readonly clusterId: string | null;
+  /** The id of the node's process. */
   readonly pid: number;
-  /** Tells two processes of one member apart, also on different machines (R41). */
+  // Upholds R41.
+  /** Tells two processes of one member apart, also on different machines. */
   readonly runId?: string | undefined;
+  /** The version of raftkv that the node runs. */
   readonly version: string;
-  /** A witness votes and stores the log but has no data, so its revision is 0 and it has no hash (R24). */
+  // Upholds R24.
+  /** A witness votes and stores the log but has no data, so its revision is 0 and it has no hash. */
   readonly witness: boolean;
   /** A "failed" node has stopped taking part in the cluster. `failure` gives the reason. */
   readonly role: "leader" | "follower" | "candidate" | "preCandidate" | "forming" | "joining" | "failed";
@@ -38,14 +44,21 @@ export interface NodeStatus {
   readonly voting?: boolean;
   /** The members that are meant to vote, and have no vote yet in this node's log. */
   readonly awaitedVoters?: readonly string[];
+  /** The node's `--leader-priority`. */
   readonly leaderPriority?: number;
   /** The round trip from this node to its nearest majority of voters. It is null unless it reaches all of them. */
   readonly majorityTripMs?: number | null;
+  /** The node's current Raft term. */
   readonly term: number;
+  /** The leader's name, or null if the node knows none. */
   readonly leader: string | null;
+  /** The leader's client address, or null. */
   readonly leaderClient: string | null;
+  /** The last log index that the node knows to be committed. */
   readonly commitIndex: number;
+  /** The last log index that the node has applied. */
   readonly appliedIndex: number;
+  /** The last index in the node's log. */
   readonly lastIndex: number;
   /** Null while this node has applied everything that was committed a second ago. */
   readonly lag?: Lag | null;
@@ -56,25 +69,30 @@ export interface NodeStatus {
     readonly name: string;
     readonly setting: "snapshot-bytes-per-second" | "log-keep-snapshot-bytes";
   }[];
-  /** Names the background work that cannot keep up with the writes (C29). */
+  // Upholds C29.
+  /** Names the background work that cannot keep up with the writes. */
   readonly overdue?: readonly string[];
+  /** The latest revision in the node's store. */
   readonly revision: number;
   /** The number of keys at the latest revision. */
   readonly keys: number;
   /** The hash of the keys and values at `hashRevision`, or null if it was not requested. */
   readonly hash: string | null;
+  /** The revision that `hash` describes, or null. */
   readonly hashRevision: number | null;
   /**
    * The hash of the keys, values and metadata (sessions, leases, settings, catalog, clock, compaction floor) at the
    * applied index `stateHashIndex`, or null if it was not requested.
    */
   readonly stateHash: string | null;
+  /** The log index that `stateHash` describes, or null. */
   readonly stateHashIndex: number | null;
   /** The last log index at which this replica's hash matched the hashes of a majority, or 0. */
   readonly hashComparedIndex: number;
   /** Describes a known mismatch between replicas, or null if there is none. */
   readonly hashAlarm: string | null;
-  /** Names the members whose wall clocks are wrong, or null. Only the leader reports this (F11). */
+  // Upholds F11.
+  /** Names the members whose wall clocks are wrong, or null. Only the leader reports this. */
   readonly clockAlarm?: string | null;
   /** True after a restore, while expiry and trimming are suspended until the operator resumes them. */
   readonly expiryHeld?: boolean;
@@ -86,30 +104,38 @@ export interface NodeStatus {
   readonly backupPromise?: BackupPromise | null;
   /** The log format in effect at the applied index. Null on a witness and before the cluster has formed. */
   readonly logFormat: number | null;
-  /** The leader lease settings in this node's log, or null if leader leases are off (R19). */
+  // Upholds R19.
+  /** The leader lease settings in this node's log, or null if leader leases are off. */
   readonly leaderLeases: LeaderLeaseSettings | null;
   /** The time left on the leader lease, or 0 if this node holds none. */
   readonly leaseRemainingMs: number;
   /** Why the node has permanently stopped serving, for example `REPLICA_DIFFERS`. Null if it has not. */
   readonly failure: { readonly code: string; readonly message: string } | null;
-  /** Describes the damage while the node waits for a snapshot to replace its store, otherwise null (S12). */
+  // Upholds S12.
+  /** Describes the damage while the node waits for a snapshot to replace its store, otherwise null. */
   readonly healing: string | null;
-  /** True from the start of a copy of files until the node has verified it (S22). */
+  // Upholds S22.
+  /** True from the start of a copy of files until the node has verified it. */
   readonly unverified?: boolean;
-  /** True while the node serves a failover drill in place of its own cluster (R40). */
+  // Upholds R40.
+  /** True while the node serves a failover drill in place of its own cluster. */
   readonly drill?: boolean;
+  /** The node's `FSM_SYNC_MODE`. */
   readonly fsmSyncMode: "sync" | "nosync";
+  /** How long the node's process has been running. */
   readonly uptimeSeconds: number;
+  /** The free space for the data directory. */
   readonly diskFreeBytes: number;
-  /** True while writes are refused because the disk is full (W12). */
+  // Upholds W12.
+  /** True while writes are refused because the disk is full. */
   readonly diskFull: boolean;
   /** Names the resource that the disk is running out of, or is null while it has space to spare. */
   readonly diskLow?: "bytes" | "inodes" | null;
   /** Names the folder, such as "wal", that is a disk of its own and has the least space. */
-  readonly diskFolder?: DiskSpace["tightestFolder"];
+  readonly diskFolder?: { readonly name: string; readonly freeBytes: number } | null;
   /** The folders whose disks have completed no write for seconds. The data directory itself is "". */
   readonly hungDisks?: readonly string[];
-  /** Null while a snapshot would fit beside the store. */
+  /** Null while a snapshot would fit next to the store. */
   readonly snapshotShortage?: SnapshotShortage | null;
   /** The folders of old data in the data directory. They are listed only while space is short. */
   readonly setAside?: readonly string[];
@@ -117,13 +143,15 @@ export interface NodeStatus {
   readonly certificateEnd?: CertificateEnd | null;
   /** Whether clients need a certificate while authentication is off, so that each may do everything. */
   readonly certificatesAllowAll?: boolean;
-  /** Why the node goes on with an old certificate, or null. */
+  /** Why the node continues with an old certificate, or null. */
   readonly certificateKept?: string | null;
   /** Why the peer certificate that the node has taken fails a handshake, or null. */
   readonly certificateFailing?: string | null;
+  /** The shared limits of which clients use 80% or more. */
   readonly nearLimits?: readonly NearLimit[];
   /** The members whose host names this node cannot look up, or only slowly. */
   readonly lookupTroubles?: readonly LookupTrouble[];
+  /** The members that this node knows. */
   readonly members: readonly StatusMember[];
   /** The nodes of other clusters that this node lists as members, or that list this node. */
   readonly foreignMembers?: readonly {
@@ -133,7 +161,19 @@ export interface NodeStatus {
   }[];
 }
 
-export type StatusMember = Pick<MemberRecord, "name" | "serverId" | "peer" | "client" | "witness">;
+/** A member as a node has recorded it. */
+export interface StatusMember {
+  /** The member's name. */
+  readonly name: string;
+  /** The server id, or null until the member has connected for the first time. */
+  readonly serverId: string | null;
+  /** The address at which the other members reach it. */
+  readonly peer: string;
+  /** The client address that it last advertised, or null. */
+  readonly client: string | null;
+  /** Whether it votes and stores the log, but has no data. */
+  readonly witness: boolean;
+}
 
 export interface StatusSource {
   readonly options: NodeOptions;

@@ -6,8 +6,8 @@ import type { NodeOptions } from "./node-options.js";
 import { ConfigurationError } from "./settings.js";
 import { SETTING_NAMES, refuseUnknown } from "./unknown-settings.js";
 
-/** The options that a program passes. A numeric setting that is left out gets its default. */
-interface GivenNodeOptions extends Omit<NodeOptions, NumericName>, Partial<NumericValues> {}
+/** A node's options as a program passes them. A numeric setting that is left out gets its default. */
+export interface GivenNodeOptions extends Omit<NodeOptions, NumericName>, Partial<NumericValues> {}
 
 /** The options of `startNode` and `runNode`. A time may also be a text with a unit, such as `"1h"`. */
 export type StartOptions = {

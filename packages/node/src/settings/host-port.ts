@@ -2,7 +2,9 @@ import { isIP } from "node:net";
 
 /** A network address. An IPv6 host has no brackets here. */
 export interface HostPort {
+  /** A host name or an IP address. */
   readonly host: string;
+  /** The TCP port. */
   readonly port: number;
 }
 

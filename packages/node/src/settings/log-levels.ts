@@ -1,6 +1,16 @@
-export const LOG_LEVELS = ["trace", "debug", "info", "warn", "error", "fatal", "silent"] as const;
-export type LogLevel = (typeof LOG_LEVELS)[number];
+export const LOG_LEVELS = [
+  "trace",
+  "debug",
+  "info",
+  "warn",
+  "error",
+  "fatal",
+  "silent",
+] as const satisfies readonly LogLevel[];
+/** The levels of a node's log, from the most detailed to none. */
+export type LogLevel = "trace" | "debug" | "info" | "warn" | "error" | "fatal" | "silent";
 
 /** The log formats. `auto` means text on a terminal, and JSON otherwise. */
-export const LOG_STYLES = ["auto", "text", "json"] as const;
-export type LogStyle = (typeof LOG_STYLES)[number];
+export const LOG_STYLES = ["auto", "text", "json"] as const satisfies readonly LogStyle[];
+/** The format of a node's log. "auto" means text on a terminal, and JSON otherwise. */
+export type LogStyle = "auto" | "text" | "json";

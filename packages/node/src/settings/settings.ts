@@ -1,5 +1,6 @@
 import { visible } from "../base/visible-text.js";
 
+/** Environment variables, such as `process.env`. Pass `{}` to ignore them. */
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 /** An invalid setting. `setting` names the flag, variable or file location. The exit code is 2, or 69 if `mayPass`. */

@@ -9,8 +9,10 @@ export type RawNodeOptions = {
   readonly config?: string | undefined;
 } & { readonly [name in RawTextName | RawFlagName]?: string | number | boolean | undefined };
 
+/** The names of the settings that take a value. */
 export type RawTextName = Exclude<keyof NodeOptions, "start" | keyof TlsOptions | RawFlagName> | TlsFileName;
 
+/** The names of the settings that are either on or off. */
 export type RawFlagName =
   | "auto"
   | "autoRestore"

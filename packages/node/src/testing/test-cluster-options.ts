@@ -3,6 +3,7 @@ import { ConfigurationError } from "../settings/settings.js";
 import type { RawNodeOptions } from "../settings/sources.js";
 import { SETTING_NAMES } from "../settings/unknown-settings.js";
 
+/** The options of `startTestCluster` and `startLinkedCluster`. */
 export interface TestClusterOptions {
   /** The number of nodes, 3 by default. They are named n1, n2, … */
   readonly nodes?: number | undefined;

@@ -17,6 +17,7 @@ const START_TRIES = 5;
 export interface TestCluster {
   /** The client addresses of all nodes, including stopped ones. */
   readonly endpoints: readonly string[];
+  /** The names of all nodes: n1, n2 and so on. */
   readonly names: readonly string[];
   /** Returns a node's client address. @throws {RangeError} if there is no such node. */
   endpoint(name: string): string;
@@ -34,15 +35,20 @@ export interface TestCluster {
   /** Restarts a running or stopped node with its address and data. @throws {RangeError} for an unknown name. */
   restart(name: string): Promise<void>;
   /**
-   * Cuts each named node off from all other nodes until `heal()`, even across a restart. Clients still reach it.
+   * Cuts the node off from all other nodes until `heal()`, even across a restart. Clients still reach it.
    * @throws {RangeError} if there is no such node.
    */
   isolate(name: string): Promise<void>;
+  /**
+   * Cuts each named node off from all other nodes, and from each other.
+   * @throws {RangeError} if there is no such node.
+   */
   isolate(name: string, ...more: string[]): Promise<void>;
   /** Lets all isolated nodes reach the others again. They reconnect by themselves shortly afterwards. */
   heal(): Promise<void>;
   /** Stops all nodes and deletes their data. Idempotent. */
   close(): Promise<void>;
+  /** Closes the cluster at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 

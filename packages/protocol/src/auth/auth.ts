@@ -39,14 +39,21 @@ export type AuthQuery =
   | { readonly kind: "status" | "users" | "roles" }
   | { readonly kind: "user" | "role"; readonly name: string };
 
+/** A user of the cluster. */
 export interface UserInfo {
+  /** The name that the user logs in with. */
   readonly name: string;
+  /** The names of the user's roles. */
   readonly roles: readonly string[];
+  /** False if the user can log in only by certificate. */
   readonly hasPassword: boolean;
 }
 
+/** A role, which gives its users access to ranges of keys. */
 export interface RoleInfo {
+  /** The role's name. */
   readonly name: string;
+  /** The ranges, each with the kind of access. */
   readonly permissions: readonly Permission[];
 }
 

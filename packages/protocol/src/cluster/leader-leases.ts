@@ -9,7 +9,8 @@ export const LEASE_MARGIN_PERCENT = 20;
 /** A larger margin would leave almost nothing of a lease. */
 export const LEASE_MARGIN_PERCENT_MAX = 90;
 
-/** The state of leader leases, which let the leader serve reads without contacting a majority (R19). */
+// Upholds R19.
+/** The state of leader leases, which let the leader serve reads without contacting a majority. */
 export interface LeaderLeases {
   /** The settings, or null if leases are off. */
   readonly settings: LeaderLeaseSettings | null;
@@ -17,6 +18,7 @@ export interface LeaderLeases {
   readonly remainingMs: number;
 }
 
+/** The settings that determine how long a leader's lease lasts. */
 export interface LeaderLeaseSettings {
   /** How long a member refuses to vote for another candidate after hearing from the leader. */
   readonly electionTimeoutMs: number;

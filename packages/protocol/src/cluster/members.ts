@@ -10,15 +10,18 @@ import type { WireReply, WireRequest } from "../op.js";
 import { RequestFault, wantCount } from "../request/request-fault.js";
 
 /**
+ * A member's part in the cluster.
  * - `voter`: votes and counts toward the majority.
  * - `learner`: receives the log but does not vote.
  * - `unstarted`: has been added but has never connected, so it is not in the Raft group yet.
  */
-const MEMBER_ROLES = ["voter", "learner", "unstarted"] as const;
-export type MemberRole = (typeof MEMBER_ROLES)[number];
+export type MemberRole = "voter" | "learner" | "unstarted";
+/** A role travels as its position here. */
+const MEMBER_ROLES: readonly MemberRole[] = ["voter", "learner", "unstarted"];
 
 /** A member of the cluster, as seen by one node. */
 export interface MemberInfo {
+  /** The member's name, which is unique in the cluster. */
   readonly name: string;
   /** The server id, or null if the member is unstarted. */
   readonly serverId: string | null;
@@ -26,11 +29,15 @@ export interface MemberInfo {
   readonly peer: string;
   /** The address at which clients reach this member, or null if it is not known yet. */
   readonly client: string | null;
+  /** Whether the member votes. */
   readonly role: MemberRole;
-  /** Whether the member is a witness, which stores the log but no data (R24). */
+  // Upholds R24.
+  /** Whether the member is a witness, which stores the log but no data. */
   readonly witness: boolean;
-  /** Whether this learner or unstarted member becomes a voter automatically once it has nearly caught up (R22). */
+  // Upholds R22.
+  /** Whether this learner or unstarted member becomes a voter automatically once it has nearly caught up. */
   readonly willVote: boolean;
+  /** Whether the member is the leader. */
   readonly leader: boolean;
   /** Whether the leader heard from the member within an election timeout. Only the leader reports this. */
   readonly alive: boolean | null;

@@ -9,13 +9,22 @@ import { text, tuple } from "../wire/values.js";
 export const QUOTA_LIMITS = {
   user: ["connections", "watches", "leases", "streams", "requestsPerSecond", "bytesPerSecond"],
   prefix: ["keys", "bytes"],
-} as const;
+} as const satisfies Record<string, readonly QuotaLimit[]>;
 /** The longest prefix or user name in a quota. */
 export const QUOTA_NAME_BYTES_MAX = 1024;
 
 export type QuotaScope = keyof typeof QUOTA_LIMITS;
-export type QuotaLimit = (typeof QUOTA_LIMITS)[QuotaScope][number];
-/** An absent figure is not limited, or not counted. */
+/** What a quota can limit. `keys` and `bytes` are for a prefix, and the others for a user. */
+export type QuotaLimit =
+  | "connections"
+  | "watches"
+  | "leases"
+  | "streams"
+  | "requestsPerSecond"
+  | "bytesPerSecond"
+  | "keys"
+  | "bytes";
+/** A number for each limit of a quota. An absent figure is not limited, or not counted. */
 export type QuotaFigures = { readonly [Limit in QuotaLimit]?: number };
 
 /** A limit of null is lifted, and an absent one stays as it is. A quota that has no limit left is removed. */
@@ -40,10 +49,13 @@ export interface QuotaStatus {
   readonly isCounted: boolean;
 }
 
-/** Either the user, or the client's name and address, are null. */
+/** Who holds a lease: a user, or else a client that has not logged in. */
 export interface Owner {
+  /** The user's name, or null if the client had not logged in. */
   readonly user: string | null;
+  /** The client's name, or null if there is a user. */
   readonly client: string | null;
+  /** The client's address, or null if there is a user. */
   readonly address: string | null;
 }
 

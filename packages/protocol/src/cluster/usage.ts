@@ -5,32 +5,49 @@ import { Op } from "../op.js";
 import type { WireReply, WireRequest } from "../op.js";
 import { text, tuple } from "../wire/values.js";
 
-/** The requests and bytes of one author at one member, since that member started. */
+/**
+ * The requests and bytes of one client at one member, since that member started. Connections with the same user, name
+ * and IP address count as one client.
+ */
 export interface ClientLoad {
+  /** The member that has counted them. */
   readonly member: string;
   /** Null for a client that has not logged in. */
   readonly user: string | null;
-  /** The name and the address are null in the entry that sums up the authors for whom the member had no room. */
+  /**
+   * The client's name. It is null, like the address, in the entry that sums up the clients for which the member had no
+   * room.
+   */
   readonly name: string | null;
+  /** The client's IP address. */
   readonly address: string | null;
+  /** The number of read requests. */
   readonly reads: number;
+  /** The number of write requests. */
   readonly writes: number;
+  /** The bytes that the member has received from the client. */
   readonly bytesIn: number;
+  /** The bytes that the member has sent to the client. */
   readonly bytesOut: number;
 }
 
+/** The load that clients cause, as each member has counted it. */
 export interface ClientLoads {
   /** The clients with the most requests come first. */
   readonly clients: readonly ClientLoad[];
-  /** The members that are down. */
+  /** The names of the members that are down. */
   readonly missing: readonly string[];
 }
 
-/** The bytes are those of keys and values. Old versions are the replaced ones and the deletions in the history. */
+/** The space that some keys take. The bytes are those of keys and values. */
 export interface UsageFigures {
+  /** The number of keys that exist now. */
   readonly keys: number;
+  /** The size of those keys and their values. */
   readonly liveBytes: number;
+  /** The number of replaced versions and deletions in the history. */
   readonly oldVersions: number;
+  /** The size of those old versions. */
   readonly oldBytes: number;
 }
 

@@ -99,11 +99,15 @@ export interface LeaseTimeToLiveReply extends ReplyFields {
   /** The attached keys. The array is empty if they were not requested. */
   readonly keys: readonly Uint8Array[];
 }
+/** A lease as the cluster sees it. */
 export interface LeaseInfo {
+  /** The lease's id. */
   readonly lease: number;
+  /** How long the cluster keeps the lease after a renewal. */
   readonly ttlMs: number;
+  /** The time until the lease expires, unless it is renewed. */
   readonly remainingMs: number;
-  /** Only root and the owner itself see it. A lease from before version 0.6.0 has none. */
+  /** Who has granted the lease. Only root and the owner itself see this. A lease from before version 0.6.0 has none. */
   readonly owner?: Owner;
 }
 export interface LeaseListReply extends ReplyFields {

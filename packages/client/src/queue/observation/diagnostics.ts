@@ -5,23 +5,31 @@ import type { Job } from "../queue-options.js";
 
 const TRACE_CHARACTERS_MAX = 1_024;
 
+/** How an attempt at a job has ended. After "failed" the job has attempts left, and after "dead" it has none. */
 export type JobOutcome = "done" | "failed" | "dead" | "postponed" | "interrupted";
 
-/** The message of `raftkv:job:add`. */
+/** The message of the diagnostics channel `raftkv:job:add`, which `add()` and `job()` publish. */
 export interface JobAddMessage {
+  /** The queue's name. */
   readonly queue: string;
-  /** A subscriber puts the fields of a trace context here, and the job carries them. */
+  /** A subscriber puts the fields of a trace context here, and the job carries up to 1,024 characters of them. */
   readonly trace: Record<string, string>;
 }
 
-/** The message of `raftkv:job:start` and `raftkv:job:end`. Both get the same object for one attempt. */
+/**
+ * The message of the diagnostics channels `raftkv:job:start` and `raftkv:job:end`, which surround an attempt and its
+ * commit. Both get the same object.
+ */
 export interface JobAttemptMessage extends Pick<Job, "id" | "attempt"> {
+  /** The queue's name. */
   readonly queue: string;
+  /** The trace context that the job was added with. */
   readonly trace: Readonly<Record<string, string>>;
   /** The worker calls the handler through this function, which a subscriber may replace to set an async context. */
   around: (handler: () => unknown) => unknown;
-  /** This and `error` are set at the end. */
+  /** How the attempt has ended. It is null at the start. */
   outcome: JobOutcome | null;
+  /** Set at the end if the attempt has failed. */
   error: unknown;
 }
 

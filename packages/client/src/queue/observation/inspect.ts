@@ -15,32 +15,44 @@ import type { Layout } from "../layout.js";
 import { LINES, readyAtMsOf } from "../lines.js";
 import { backlogsWithJobs } from "../ordered/backlogs.js";
 
-/** In an ordered queue these count items. All items behind the first of their key are waiting. */
+/**
+ * The number of jobs in each state. In an ordered queue these count items, and all items behind the first of their key
+ * are waiting.
+ */
 export interface QueueCounts {
   /** The jobs that are due and have no worker yet. */
   readonly waiting: number;
   /** The jobs whose delay or backoff has not passed. */
   readonly delayed: number;
+  /** The jobs that a worker has claimed. */
   readonly active: number;
+  /** The jobs that have failed for good, and stay until you retry or remove them. */
   readonly dead: number;
 }
 
+/** A job that has failed for good, from `queue.dead`. */
 export interface DeadJob {
+  /** The id, which `retry` and `remove` take. */
   readonly id: string;
   /** The number of attempts that were made. */
   readonly attempts: number;
+  /** The error of the last attempt, with its causes. */
   readonly error: string;
+  /** The Unix time at which the job died. */
   readonly diedAtMs: number;
   /** The schema has not checked this data, since it may be what the job died of. It is undefined if it is not JSON. */
   readonly data: unknown;
 }
 
+/** The counts of a queue and the state of its workers, from `queue.status`. */
 export interface QueueStatus extends QueueCounts {
   /** The finished jobs that are kept for their `keepMs`. */
   readonly done: number;
+  /** Whether `pause` is in effect. */
   readonly paused: boolean;
   /** The time for which the oldest waiting job has been due, or 0 if none is waiting. */
   readonly oldestWaitingMs: number;
+  /** The number of workers whose lease is alive. */
   readonly workers: number;
   /** This is present for an ordered queue that has items, or has had a worker. */
   readonly ordered?: true;

@@ -12,15 +12,35 @@ import { backlogsWithJobs } from "../ordered/backlogs.js";
 import { Folder, findItem, idOf, keyJob, readCounters, readItem } from "../ordered/items.js";
 import { LINES, readyAtMsOf } from "../lines.js";
 
-export const JOB_STATES = ["waiting", "delayed", "active", "dead", "done"] as const;
+export const JOB_STATES = [
+  "waiting",
+  "delayed",
+  "active",
+  "dead",
+  "done",
+] as const satisfies readonly JobState[];
 
-export type JobState = (typeof JOB_STATES)[number];
+/**
+ * Where a job is: due and "waiting" for a worker, "delayed" by its delay or backoff, "active" in a worker, "dead" after
+ * its last failure, or "done" and kept for its `keepMs`.
+ */
+export type JobState = "waiting" | "delayed" | "active" | "dead" | "done";
 
+/**
+ * A job as `queue.get`, `list` and `wait` return it. A field that does not apply is null, or undefined if it holds
+ * JSON.
+ */
 export interface JobInfo<Result = unknown> {
+  /** The job's id. */
   readonly id: string;
+  /** The job's state when it was read. */
   readonly state: JobState;
-  /** The schema has not checked this data. It is undefined if it is not JSON, or if the job is done and was large. */
+  /**
+   * The job's data, which the schema has not checked. It is undefined if it is not JSON, or if the job is done and had
+   * more than 1 KiB.
+   */
   readonly data: unknown;
+  /** The priority that the job was added with. */
   readonly priority: Priority;
   /** The number of attempts that the job may have. */
   readonly attempts: number;
@@ -30,24 +50,27 @@ export interface JobInfo<Result = unknown> {
   readonly sinceMs: number | null;
   /** The Unix time at which a delayed job is due. */
   readonly dueAtMs: number | null;
-  /** The host and process of an active job's worker. */
+  /** The `host:pid` of an active job's worker. */
   readonly worker: string | null;
   /** The last value that the handler of an active job has given to `job.progress`. */
   readonly progress: unknown;
   /** What the handler of a done job has returned. */
   readonly result: Result | undefined;
-  /** The error of the last attempt that failed, with its causes. */
+  /** The error of the last attempt that failed: up to 2,000 characters of its message and those of eight causes. */
   readonly error: string | null;
+  /** The first six frames of that error's stack. */
   readonly stack: string | null;
   /** The name of the schedule that has added the job. */
   readonly schedule: string | null;
+  /** The Unix time for which that schedule has added the job. */
   readonly scheduledAtMs: number | null;
   /** Set if the result of a done job could not be stored. `error` then says why. */
   readonly isResultLost?: true;
   /** The key of an ordered queue's item. */
   readonly key?: string;
-  /** Set if `id` is a key of an ordered queue: the number of its items, and the id of the first, which has this data. */
+  /** Set if `id` is a key of an ordered queue: the number of its items. */
   readonly items?: number;
+  /** Set with `items`: the id of the key's first item, whose data is in `data`. */
   readonly itemId?: string | null;
 }
 

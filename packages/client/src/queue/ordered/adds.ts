@@ -39,8 +39,11 @@ export interface NewItem {
   number: number;
 }
 
+/** The result of adding an item to an ordered queue. */
 export interface Added {
+  /** The item's id. */
   readonly id: string;
+  /** False if the id was taken, so that nothing was added. */
   readonly added: boolean;
 }
 

@@ -28,15 +28,21 @@ import { backlogs } from "./backlogs.js";
 import { removeKey, skipItem } from "./drops.js";
 import { Folder, keyJob } from "./items.js";
 
-/** `attempts` and `backoffMs` apply to each item. A key has those of the add that found it empty. */
+/**
+ * The options of `client.orderedQueue`. `attempts` and `backoffMs` apply to each item. A key has those of the add that
+ * found it empty.
+ */
 export interface OrderedQueueOptions<Input = unknown, Output = Input>
   extends QueueOptions<Input, Output>, Pick<JobOptions, "attempts" | "backoffMs"> {}
 
-/** These mean the same as for a job. An id is taken for all keys of the queue. */
+/**
+ * The options of an ordered queue's item, which mean the same as for a job. An id is taken for all keys of the queue.
+ */
 export type ItemOptions = Pick<JobOptions, "id" | "keepMs" | "once">;
 
 /** An item as its handler gets it. Its `id` is the same in every attempt. */
 export interface OrderedJob<Data = unknown> extends Job<Data> {
+  /** The key whose items run in order. */
   readonly key: string;
 }
 
@@ -47,25 +53,32 @@ export type EndedItem<Result = unknown> = Omit<JobInfo, "state" | "result"> &
     | { readonly state: "dead"; readonly result: undefined }
   );
 
+/** The unfinished items of one key in an ordered queue. */
 export interface KeyBacklog {
+  /** The key. */
   readonly key: string;
   /** The number of items that are not done. */
   readonly items: number;
   /** The state of the first item. It is "stopped" if it has not failed, but needs a `retry` to run. */
   readonly state: JobState | "stopped";
-  /** The id and data of the first item. The schema has not checked the data. */
+  /** The id of the first item. */
   readonly id: string | null;
+  /** The data of the first item. The schema has not checked it. */
   readonly data: unknown;
+  /** The number of the first item's attempts that have failed. */
   readonly failures: number;
+  /** The error of its last failed attempt, or null. */
   readonly error: string | null;
 }
 
-interface SkipOptions extends RequestOptions {
+/** The options of an ordered queue's `skip`. */
+export interface SkipOptions extends RequestOptions {
   /** Only the item with this id is skipped, which makes the call safe to repeat. */
   readonly id?: string | undefined;
 }
 
-interface RemoveOptions extends RequestOptions {
+/** The options of an ordered queue's `remove`. */
+export interface RemoveOptions extends RequestOptions {
   /** Gets the number of items that are removed so far, after each step. */
   readonly onProgress?: ((removed: number) => void) | undefined;
 }
@@ -78,14 +91,23 @@ const REMOVE_OPTIONS = new OptionNames<RemoveOptions>({ onProgress: true, ...REQ
 
 type AddArguments = [key: string, data: unknown, options?: (ItemOptions & RequestOptions) | undefined];
 
-/** A queue that runs the items of one key one at a time in commit order, and different keys side by side (C35). */
+// Upholds C35.
+/**
+ * A queue that runs the items of one key one at a time in commit order, and different keys in parallel, from
+ * `client.orderedQueue`. An item that has used up its attempts is dead, and holds up its key until you call `retry` or
+ * `skip`.
+ */
 export class OrderedQueue<Input = unknown, Output = Input, Result = unknown> {
-  /** The queue as a whole, for `counts`, `status`, `pause`, `resume`, `retryAll`, `queueMetrics`, and `get` of an item. */
+  /**
+   * The queue as a whole, for `counts`, `status`, `pause`, `resume`, `retryAll`, `queueMetrics`, and `get` of an item.
+   * Its `get` takes a key or an item's id. Its `list` has each key in the state of its first item. Its `purge("all")`
+   * removes all items for good, whereas `remove` of a key and `purge("dead")` are refused.
+   */
   readonly jobs: Queue<string>;
   readonly #context: QueueContext;
   readonly #schema: Schema<Input, Output> | null;
 
-  /** Use `client.orderedQueue`. */
+  /** @internal Use `client.orderedQueue`. */
   constructor(
     client: QueueClient,
     shared: StreamContext,
@@ -99,11 +121,29 @@ export class OrderedQueue<Input = unknown, Output = Input, Result = unknown> {
   }
 
   /**
-   * Adds an item behind the others of its key, and behind those of this client's earlier calls. `added` is false if the
-   * id is taken. @throws {RaftKvError} INVALID_VALUE, and the errors of `put`.
+   * Adds an item behind the others of its key, and behind those of this client's earlier calls, even if you did not
+   * await them. An add that fails does not stop the later ones. A key has 1 to 256 bytes without control characters.
+   * `added` is false if the id is taken.
+   * @throws {RaftKvError} INVALID_VALUE, and the errors of `put`.
+   * @example
+   * ```ts
+   * const hooks = client.orderedQueue<{ event: string }>("hooks");
+   * await hooks.add("tenant-7", { event: "created" });
+   * ```
    */
   add(key: string, data: Input, options?: ItemOptions & RequestOptions): Promise<Added>;
-  /** Adds the item when the transaction of `stm` or a handler commits. If its id is taken, the rest still commits. */
+  /**
+   * Adds the item when the transaction of `stm` or a handler commits. If its id is taken, the rest still commits.
+   * `txn()` and appenders cannot add items.
+   * @example
+   * ```ts
+   * const hooks = client.orderedQueue<{ event: string }>("hooks");
+   * await client.stm(async (tx) => {
+   *   tx.put("orders/7", "paid");
+   *   await hooks.add(tx, "tenant-7", { event: "paid" });
+   * });
+   * ```
+   */
   add(tx: Stm, key: string, data: Input, options?: ItemOptions): Promise<void>;
   add(...given: AddArguments | [Stm, ...AddArguments]): Promise<Added | void> {
     if (!isInTransaction(given)) return this.#addAlone(given);
@@ -117,7 +157,11 @@ export class OrderedQueue<Input = unknown, Output = Input, Result = unknown> {
     return addInLine(this.#newItem(given), requestOptionsOf(given[2] ?? NO_OPTIONS));
   }
 
-  /** Starts a worker, as `queue.work` does. @throws {RaftKvError} INVALID_ARGUMENT. */
+  /**
+   * Starts a worker, as {@link Queue.work} does. `concurrency` is the number of keys that it works on at once. In
+   * `onError` and in traces, `id` is the key.
+   * @throws {RaftKvError} INVALID_ARGUMENT.
+   */
   work(
     handler: (job: OrderedJob<Output>, tx: Stm) => Result | void | Promise<Result | void>,
     options: WorkerOptions = NO_OPTIONS,
@@ -126,8 +170,10 @@ export class OrderedQueue<Input = unknown, Output = Input, Result = unknown> {
   }
 
   /**
-   * Waits until an item with `keepMs` is done or dead, and returns it, as `queue.wait` does.
-   * @throws {RaftKvError} KEY_NOT_FOUND if the item is removed or unknown, and the errors of `queue.wait`.
+   * Waits until an item that was added with `keepMs` is done or dead, and returns it, as {@link Queue.wait} does. The
+   * wait continues while the item is behind a dead one.
+   * @throws {RaftKvError} KEY_NOT_FOUND if the item is removed or unknown, as one with neither `id` nor `keepMs` is,
+   * and the errors of `queue.wait`.
    */
   async wait(id: string, options: RequestOptions = NO_OPTIONS): Promise<EndedItem<Result>> {
     const request = checkedRequestOptions("wait", options);
@@ -155,12 +201,15 @@ export class OrderedQueue<Input = unknown, Output = Input, Result = unknown> {
       for (const { key } of page) yield* [(await this.get(key, request)) ?? []].flat();
   }
 
-  /** Makes a dead or stopped key go on with its first item. Returns false for any other key. Fails like `put`. */
+  /** Makes a dead or stopped key continue with its first item. Returns false for any other key. Fails like `put`. */
   async retry(key: string, options: RequestOptions = NO_OPTIONS): Promise<boolean> {
     return retryJob(this.#context, toName("key", key), checkedRequestOptions("retry", options));
   }
 
-  /** Drops a dead item, and makes its key go on. Returns the item, or null if none is dead. Fails like `put`. */
+  /**
+   * Drops a dead item, and makes its key continue. Returns the item, or null if none is dead or it has another id than
+   * `options.id`. Fails like `put`.
+   */
   async skip(
     key: string,
     options: SkipOptions = NO_OPTIONS,
@@ -170,8 +219,9 @@ export class OrderedQueue<Input = unknown, Output = Input, Result = unknown> {
   }
 
   /**
-   * Removes all items of a key, in several transactions if they are many. Returns false if it has none. A running item's
-   * writes are discarded. Fails like `put`.
+   * Removes all items of a key for good, in several transactions if they are many. Returns false if it has none. A
+   * running item's signal is aborted and its writes are discarded. If its handler continues, it may overlap with an
+   * item that is added later. Fails like `put`.
    */
   async remove(key: string, options: RemoveOptions = NO_OPTIONS): Promise<boolean> {
     REMOVE_OPTIONS.check("remove", options);

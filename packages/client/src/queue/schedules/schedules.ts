@@ -13,12 +13,17 @@ import type { CronTimes } from "./cron.js";
 import { parsed } from "../context.js";
 import { decodeJob } from "../layout.js";
 
+/** A schedule of a queue, from `queue.schedules`. */
 export interface Schedule {
+  /** The name that it was declared with. */
   readonly name: string;
+  /** Its cron expression. */
   readonly cron: string;
+  /** The IANA time zone of that expression. */
   readonly timeZone: string;
   /** The Unix time of the next job. It is in the past while no worker runs, and null if the expression has ended. */
   readonly nextAtMs: number | null;
+  /** The data of every job that it adds. */
   readonly data: unknown;
   /** This is present if the schedule was declared with it. */
   readonly overlap?: false;

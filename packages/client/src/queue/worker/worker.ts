@@ -28,9 +28,10 @@ const CLOSE_OPTIONS = new OptionNames<WorkerCloseOptions>({ graceMs: true });
 const UNRETURNED_POSTPONE =
   'postpone() does not end its handler, so whatever follows it is repeated, however few attempts the job has: write "return job.postpone(…)"';
 
+// A worker takes a new lease whenever it loses one. The work under one lease is a `WorkerEpoch`.
 /**
- * Runs a handler for the jobs of a queue. It outlasts outages, and takes a new lease whenever it loses one. The work
- * under one lease is a `WorkerEpoch`.
+ * Runs a handler for the jobs of a queue, from `queue.work`. It keeps working through outages until it or the client is
+ * closed.
  */
 export class Worker {
   readonly #config: WorkerConfig;
@@ -42,7 +43,7 @@ export class Worker {
   #onIdle: (() => void) | null = null;
   #isOutOfGrace = false;
 
-  /** Use `queue.work`. */
+  /** @internal Use `queue.work`. */
   constructor(
     context: QueueContext,
     schema: Schema<unknown, unknown> | null,
@@ -84,7 +85,10 @@ export class Worker {
     if (signal !== null) void this.#workEnded.then(whenAborted(signal, () => void this.close()));
   }
 
-  /** Claims no more jobs, and resolves when the claimed ones have ended. A handler must not await this call. */
+  /**
+   * Claims no more jobs, and resolves when the claimed ones have ended. A handler must not await this call. It does not
+   * wait for the queue to become empty.
+   */
   async close(options: WorkerCloseOptions = {}): Promise<void> {
     if (typeof options === "number" || typeof options === "boolean")
       throw invalid(`the options of close() are ${String(options)}: { graceMs } is expected`);
@@ -102,6 +106,7 @@ export class Worker {
     return this.#workEnded;
   }
 
+  /** Closes the worker at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

@@ -5,22 +5,25 @@ import type { BackupRecord, OwnSettings } from "./record.js";
 
 /** A reason why the backup may not give back what the cluster has promised. */
 export interface BackupFinding {
+  /** The problem, for programs. */
   readonly kind: "stopped" | "location" | "key" | "retention" | "strayKey" | "loss" | "shared" | "unverified";
+  /** The problem, for people. */
   readonly message: string;
 }
 
 /** The cluster's record of its backup, with the problems that this member sees. */
 export interface BackupPromise {
+  /** The directory or `s3://` URL of the backup. */
   readonly location: string;
   /** The fingerprint of the key that restores it. */
   readonly keyId: string;
+  /** How far back the backup is kept. */
   readonly keepMs: number;
-  /**
-   * The earliest time that the backup promises to restore, and the time of the last verification. Each is null until
-   * there is one.
-   */
+  /** The earliest Unix time that the backup promises to restore, or null until there is one. */
   readonly fromMs: number | null;
+  /** The Unix time of the last verification, or null until there is one. */
   readonly verifiedMs: number | null;
+  /** The problems that this member sees. */
   readonly findings: readonly BackupFinding[];
 }
 

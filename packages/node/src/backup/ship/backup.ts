@@ -32,12 +32,15 @@ const LOSS = {
   message: "the backup's snapshots have vanished. It begins anew, and the earlier moments are lost",
 };
 
+/** The state of the continuous backup, as one member sees it. */
 export interface BackupStatus {
+  /** The directory or `s3://` URL of the backup. */
   readonly location: string;
   /** The age of the oldest change that the backup cannot restore. A follower reports it as of its last listing. */
   readonly lagMs: number;
-  /** The last revision that can be restored, and when it was copied. They are null while that is unknown. */
+  /** The last revision that can be restored, or null while that is unknown. */
   readonly revision: number | null;
+  /** The Unix time at which that revision was copied, or null while that is unknown. */
   readonly timeMs: number | null;
   /** Why this member cannot read or write the backup, or null. */
   readonly failure: BackupFailure | null;

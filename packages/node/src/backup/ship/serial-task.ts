@@ -1,8 +1,11 @@
 import { performance } from "@raftkv/base/timers";
 import type { Logger } from "../../log-lines/logger.js";
 
+/** Why a member cannot read or write the backup. */
 export interface BackupFailure {
+  /** The cause, for programs. */
   readonly code: string;
+  /** The cause, for people. */
   readonly message: string;
 }
 

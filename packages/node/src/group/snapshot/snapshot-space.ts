@@ -8,9 +8,11 @@ const LOOK_MS = 1_000;
 const MEASURE_MS = 5_000;
 const MARGIN = 1 / 16;
 
-/** Says that a snapshot does not fit beside the store. */
+/** Says that the disk has no room for a snapshot next to the store. */
 export interface SnapshotShortage {
+  /** The space that a snapshot needs. */
   readonly neededBytes: number;
+  /** The space that is free. */
   readonly freeBytes: number;
   /** True if the member needs the snapshot now. */
   readonly isWaiting: boolean;

@@ -22,6 +22,7 @@ export interface HistoryStatus {
   readonly source: "cluster" | "node";
   /** The disk size of deletions and replaced versions. Both sizes are 0 until the store has been measured. */
   readonly bytes: number;
+  /** The disk size of the whole store. */
   readonly storeBytes: number;
   /** Names the remedy if there is no limit and history is most of the store, and is null otherwise. */
   readonly alarm: string | null;

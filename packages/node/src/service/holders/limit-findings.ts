@@ -4,7 +4,9 @@ import type { Finding } from "../finding.js";
 export interface NearLimit {
   /** The limits on connections and kept bytes are each member's own. */
   readonly kind: "connections" | "keptBytes" | "sessions" | "leases" | "streams";
+  /** How much of the limit is used. */
   readonly used: number;
+  /** The limit. */
   readonly limit: number;
   /** The largest holder: a user, or a client's name and address. Null if none is known, or the reader may not know it. */
   readonly holder: string | null;

@@ -8,7 +8,10 @@ import { GIB, HOUR_MS, KIB, MIB } from "./numeric-setting.js";
 import type { NumericSetting } from "./numeric-setting.js";
 import { STREAM_SETTINGS } from "./stream.js";
 
-/** All numeric settings, keyed by their names in `NodeOptions`. */
+/**
+ * All numeric settings with their ranges and descriptions, keyed by their names in `NodeOptions`. `raftkv/node` exports
+ * only the type of this table.
+ */
 export const NUMERIC_SETTINGS = {
   tickMs: {
     default: 10,
@@ -248,7 +251,9 @@ export const NUMERIC_SETTINGS = {
   ...HTTP2_SETTINGS,
 } as const satisfies Readonly<Record<string, NumericSetting>>;
 
+/** The name of a numeric setting, which is its flag in camel case, such as `electionTimeoutMs`. */
 export type NumericName = keyof typeof NUMERIC_SETTINGS;
+/** The value of each numeric setting. Times are in milliseconds unless the name says otherwise, and sizes in bytes. */
 export type NumericValues = { readonly [name in NumericName]: number };
 
 /** With `--auto` these replace the settings' defaults, because nobody may be there to notice a disk that fills up. */

@@ -21,7 +21,9 @@ export interface NamedFile {
 export interface CertificateFiles {
   /** The kind of party that connects to this address. */
   readonly who: "clients" | "members";
+  /** The node's certificate. */
   readonly cert: NamedFile;
+  /** The private key of that certificate. */
   readonly key: NamedFile;
   /** The CA that must have signed the other side's certificate, or null if no certificate is required. */
   readonly ca: NamedFile | null;
