@@ -37,9 +37,7 @@ function examplesIn({ name, comment }) {
   return [...blocks].map(([, code]) => ({ name, code }));
 }
 
-describe("the shipped declarations", function () {
-  this.timeout(180_000);
-
+describe("the shipped declarations", () => {
   it("explain every name and member to a user, and name only types that can be imported", () =>
     withPackage((folder) => {
       const names = publicNames(folder);

@@ -166,6 +166,7 @@ export class Client extends KeyValueClient {
    * @throws {RaftKvError} TIMEOUT if every attempt conflicted with another writer, and the errors of `put`.
    * @example
    * ```ts
+   * await client.put("stock/apples", "3");
    * const left = await client.stm(async (tx) => {
    *   const stock = Number((await tx.get("stock/apples"))?.text() ?? 0);
    *   if (stock === 0) throw new Error("sold out");

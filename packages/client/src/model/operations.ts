@@ -376,7 +376,10 @@ export interface Comparable {
   readonly lease: Comparison<number>;
 }
 
-/** Starts a transaction condition. For a range, it must hold for every key. @throws {RaftKvError} INVALID_ARGUMENT. */
+/**
+ * Starts a transaction condition. For a range, it must hold for every key.
+ * @throws {RaftKvError} INVALID_ARGUMENT.
+ */
 export function compare(keys: Bytes | Range): Comparable {
   checkRangeFields(keys);
   const { range } = toKeyRange(keys);

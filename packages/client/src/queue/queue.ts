@@ -137,8 +137,8 @@ export class Queue<Input = unknown, Output = Input, Result = unknown> {
    * ```ts
    * import { put } from "raftkv";
    *
-   * const mails = client.queue<{ order: number }>("mails");
-   * await client.txn().then(put("orders/7", "paid"), mails.job({ order: 7 })).commit(); // both, or neither
+   * const receipts = client.queue<{ order: number }>("receipts");
+   * await client.txn().then(put("orders/7", "paid"), receipts.job({ order: 7 })).commit(); // both, or neither
    * ```
    */
   job(data: Input, options: JobOptions = NO_OPTIONS): JobOperation {
@@ -242,7 +242,9 @@ export class Queue<Input = unknown, Output = Input, Result = unknown> {
     return retryJob(this.#context, toName("job's id", id), requestOptionsOf(options));
   }
 
-  /** Retries every dead job whose data is intact, in several transactions, and returns their number. Fails like `put`. */
+  /**
+   * Retries every dead job whose data is intact, in several transactions, and returns their number. Fails like `put`.
+   */
   async retryAll(options: RequestOptions = NO_OPTIONS): Promise<number> {
     return retryAllJobs(this.#context, checkedRequestOptions("retryAll", options));
   }

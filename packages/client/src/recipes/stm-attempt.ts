@@ -60,10 +60,10 @@ export interface Stm {
    * Adds a job from `queue.job()` when the transaction commits, unless the queue already has its id.
    * @example
    * ```ts
-   * const mails = client.queue<{ order: number }>("mails");
+   * const receipts = client.queue<{ order: number }>("receipts");
    * await client.stm((tx) => {
    *   tx.put("orders/7", "paid");
-   *   tx.enqueue(mails.job({ order: 7 })); // both happen, or neither
+   *   tx.enqueue(receipts.job({ order: 7 })); // both happen, or neither
    * });
    * ```
    */
