@@ -40,13 +40,17 @@ function checkInnerPackages(app) {
   });
 }
 
-/** typedoc's own check would also demand a comment on each field of an inline type, such as every cell of `ERRORS`. */
+/**
+ * typedoc's own check would also demand a comment on each field of an inline type, such as every cell of `ERRORS`, and
+ * on the numeric settings, which a node's options inherit from a table.
+ */
 function checkProperties(app) {
   app.on("validateProject", (project) => {
     for (const field of project.getReflectionsByKind(ReflectionKind.Property))
       if (
         field.parent.kindOf(ReflectionKind.ClassOrInterface) &&
         !field.flags.isExternal &&
+        !field.flags.isInherited &&
         !field.hasComment()
       )
         app.logger.validationWarning(
