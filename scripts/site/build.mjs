@@ -22,7 +22,8 @@ async function installTools() {
 
 /** Resolves with an exit code. The arguments go to typedoc. */
 export async function buildSite(args) {
-  const typedoc = join(PREFIX, "node_modules", "typedoc", "bin", "typedoc");
+  // The command in `bin` runs this file in a child, and exits with 0 if a signal ends that.
+  const typedoc = join(PREFIX, "node_modules", "typedoc", "dist", "cli.js");
   const code =
     (await withLock("`npm run docs`", installTools)) ||
     (await run(process.execPath, [typedoc, "--options", "scripts/site/typedoc.mjs", ...args]));

@@ -7,7 +7,7 @@ import type { Table } from "./tables.js";
 const TITLES = {
   lock: "take and release a free lock, fresh nodes",
   connect: "connect, put and close, fresh nodes",
-  session: "get and touch a fresh web session, beside one Redis, µs",
+  session: "get and touch a fresh web session, against one Redis, µs",
   idle: "1,000 idle clients: the servers' CPU in a second",
   replay: "a watch resumes behind N events",
   replayOne: "the same for one key",

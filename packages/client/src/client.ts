@@ -558,8 +558,8 @@ export class Client extends KeyValueClient {
    * @throws {RaftKvError} UNDO_CONFLICT, COMPACTED, FUTURE_REVISION, NOT_UPGRADED, and the errors of `put`.
    * @example
    * ```ts
-   * const { revision } = await client.delete({ prefix: "config/" });
-   * const { restored } = await client.undo(revision);
+   * const { deleted, revision } = await client.delete({ prefix: "config/" });
+   * if (deleted > 0) await client.undo(revision); // without a deletion, the revision is that of an earlier write
    * ```
    */
   undo(revision: number, options: UndoRevisionOptions = NO_OPTIONS): Promise<UndoResult<Uint8Array>> {

@@ -77,9 +77,9 @@ describeInBrowser("the reach of the console's buttons", () => {
     await client.put("shop/queues/reset/v1/due/1", "");
     for (const prefix of [
       "shop/",
-      "shop/queues/mail/v1/due/",
+      "shop/queues/mail/v1/d",
       "shop/queues/subqueues/ordered/",
-      "shop/queues/reset/v1/due/",
+      "shop/queues/reset/",
     ]) {
       const page = await open(`#/keys?prefix=${prefix}`);
       await press(page, "Delete all…");

@@ -95,7 +95,7 @@ function planOf({ cwd }: Context, argv: ChaosArguments, afterDashes: readonly st
   const [check, checkEach, load] = [shellCommand("check"), shellCommand("check-each"), shellCommand("load")];
   const isService = check !== null || checkEach !== null;
   if (load !== null && !isService)
-    throw usageError("--load needs --check-each or --check, which judges the service");
+    throw usageError("--load needs --check-each or --check, which checks the service");
   const report = argv.report === undefined ? null : resolve(cwd, textArgument("--report", argv.report));
   const faults = faultsOf(argv.faults ?? "all", possibleFaults({ isService, program }));
   const nodes = wholeNumber("--nodes", argv.nodes, 3);
@@ -299,7 +299,7 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
         .option("repeat", flagOption("run COMMAND again until it has met every fault, or fails"))
         .option(
           "check",
-          textOption("treat COMMAND as a service, and let this shell command judge it afterwards"),
+          textOption("treat COMMAND as a service, and let this shell command check it afterwards"),
         )
         .option(
           "check-each",
@@ -318,7 +318,7 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
         .option("json", jsonOption)
         .epilogue(
           `Faults:\n${ALL_FAULTS.map(({ about, name }) => `  ${name.padEnd(12)} ${about}`).join("\n")}\n\n` +
-            "It exits with 1 if the cluster or COMMAND failed, and with 3 if it could not judge.",
+            "It exits with 1 if the cluster or COMMAND failed, and with 3 if the verdict is INCOMPLETE.",
         )
         .example("$0 chaos --time 1m", "does the cluster keep its promises?")
         .example("$0 chaos --repeat -- npm run e2e", "does my program survive? It gets RAFTKV_ENDPOINTS")

@@ -68,7 +68,7 @@ async function run(
   }
   const warnings = reports.flatMap(({ warning }) => warning ?? []);
   if (nodes.every(({ denial }) => denial !== undefined))
-    warnings.push("only the nodes that have answered are judged, because the login may not read the status");
+    warnings.push("only the nodes that have answered are checked, because the login may not read the status");
   for (const line of [...detours(nodes), ...warnings, ...warningsOf(nodes)]) context.err.write(`${line}\n`);
 
   requireOneCluster(nodes, wanted);
@@ -95,7 +95,7 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
     heading.describe,
     (command) =>
       clusterOptions(command, "how long to wait for each node")
-        .option("ignore-backup", flagOption("judge only the members, as between two restarts"))
+        .option("ignore-backup", flagOption("check only the members, as between two restarts"))
         .epilogue(
           'Exits with 0 if every member and the backup are in order, with 3 if no node answers, and otherwise fails and says why. "Why health fails" in docs/troubleshoot.md lists all reasons.',
         )

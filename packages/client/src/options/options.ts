@@ -10,7 +10,7 @@ import { toDialSettings } from "./dial-options.js";
 import { withClientDir } from "./tls-options.js";
 import type { SecureDial, TlsOptions } from "./tls-options.js";
 
-/** The options of {@link connect}. It needs `endpoints` or `clientDir`. */
+/** The options of {@link connect}. To leave `endpoints` to `clientDir`, use {@link GivenConnectOptions}. */
 export interface ConnectOptions {
   /**
    * The client addresses of one or more nodes, as `host:port`, `[ipv6]:port` or `[ipv6%zone]:port`. The client

@@ -162,7 +162,7 @@ export class Queue<Input = unknown, Output = Input, Result = unknown> {
    *   },
    *   { concurrency: 8 },
    * );
-   * process.once("SIGTERM", () => void worker.close({ graceMs: 10_000 }));
+   * process.once("SIGTERM", () => void worker.close({ graceMs: 10_000 }).then(() => client.close()));
    * ```
    */
   work(handler: JobHandler<Output, Result>, options: WorkerOptions = NO_OPTIONS): Worker {

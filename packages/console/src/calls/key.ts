@@ -1,16 +1,15 @@
 import { TTL_MS_MAX, chunkRange, keyTimeToLiveRequest, shownLease } from "@raftkv/protocol";
 import { QUEUE_KEY, prefixRange, singleKey } from "@raftkv/base";
-import { queueOfTimeStream } from "@raftkv/client/internal";
 import type { Compare, KeyRange, KeyTimeToLiveReply, TxnOp } from "@raftkv/protocol";
 import { byteString, defineCall } from "../call.js";
 import { Refusal } from "../replies.js";
+import { Scan } from "../scan.js";
 import type { ConsoleUser } from "../console-user.js";
 import { stampOf } from "./past.js";
 
 const VERSIONS_PAGE = 20;
 const PREVIEW_BYTES = 120;
 const LEADER_TIMEOUT_MS = 1_000;
-const INSIDE_QUEUE = new RegExp(`${QUEUE_KEY.source}|queues/[^/]+/ordered/`);
 const HAS_QUEUE =
   "a queue has keys here, so nothing was deleted: remove jobs under Queues, and other keys by key or folder";
 
@@ -103,8 +102,14 @@ const removePrefix = defineCall({
       machine.streams.list({ prefix, after: null, limit: Infinity }),
     );
     // A queue's keys have no undo, and a part of them is of no use without the rest (F15, C35).
-    const hasQueue = streams.some(({ name }) => queueOfTimeStream(byteString(name)) !== null);
-    if (hasQueue || INSIDE_QUEUE.test(byteString(prefix))) throw new Refusal("RESERVED_KEY", HAS_QUEUE);
+    for (let cursor: string | null = ""; cursor !== null;)
+      cursor = await user.read(whole, async (view): Promise<string | null> => {
+        const scan = new Scan(view, { prefix, from: Buffer.from(cursor ?? "", "latin1"), batch: 1_024 });
+        for await (const keys of scan.batches())
+          if (keys.some(({ key }) => QUEUE_KEY.test(byteString(key))))
+            throw new Refusal("RESERVED_KEY", HAS_QUEUE);
+        return scan.cursor;
+      });
     // The page neither lists nor counts the records of streams, so only the stretches between them are deleted.
     const records = streams.map(({ name }) => chunkRange(name));
     const stretches = [whole.start, ...records.map(({ end }) => end as Uint8Array)].map((start, at) => ({

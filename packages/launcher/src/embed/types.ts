@@ -9,7 +9,7 @@ export interface EmbedOptions {
   readonly dataDir: string;
   /**
    * The `HOST:PORT` addresses of each member, by name. Every copy passes the same list. The node listens on its own two
-   * addresses, unless `settings` names others.
+   * addresses, or on `0.0.0.0` if it has `tls` and they are host names. `settings` may name others.
    */
   readonly members: Readonly<Record<string, { readonly peer: string; readonly client: string }>>;
   /** The paths of PEM files. They secure both addresses, and identify the clients that `client()` returns. */
