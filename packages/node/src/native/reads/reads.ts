@@ -37,7 +37,7 @@ import type {
 import { performance } from "@raftkv/base/timers";
 import { authorizeLeaseKeys, authorizeRead, rightsOf } from "../../auth/authorize.js";
 import { answerQuery } from "../../auth/queries.js";
-import { notLeader } from "../../base/refusals.js";
+import { notLeader, overloaded } from "../../base/refusals.js";
 import type { RequestRefusal } from "../../base/refusals.js";
 import type { ServingData } from "../../group/serving.js";
 import type { ReadSubject } from "../../group/reads/unapplied-entries.js";
@@ -298,11 +298,14 @@ class NativeRead implements PathRead<Answer> {
 function timeToLiveOf(
   { key, requestId }: KeyTimeToLiveRequest,
   { group, machine, store }: ServingData,
-): WireReply {
+): Answer {
   const entry = store.get(key);
   if (entry === null || entry.lease === 0) return keyTimeToLiveReply(requestId, entry !== null, null);
   // A key's `lease` field holds either the key's own expiry time or the id of a lease.
   const dueMs = dueTimeOf(entry.lease);
+  // A new leader has not counted the downtime yet, so it would promise that much too long a life.
+  if (dueMs !== null && group.leads && !group.time.isSettled)
+    return overloaded("the leader has not learned the time yet");
   const remainingMs =
     dueMs === null
       ? (machine.lease(entry.lease, group.logTimeMs)?.remainingMs ?? 0)
