@@ -1,6 +1,11 @@
 import { pause, simulate } from "@raftkv/kit/sim";
 import { expect } from "chai";
 
+async function firstOf<T>(all: AsyncIterable<T>): Promise<T | null> {
+  for await (const one of all) return one;
+  return null;
+}
+
 describe("a key's time to live", () => {
   it("counts the downtime also for a caller that has waited through it (F11)", () =>
     simulate({ nodes: 3 }, async (cluster) => {
@@ -12,7 +17,7 @@ describe("a key's time to live", () => {
       const asking = Array.from({ length: 20 }, async (_, at) => {
         const other = cluster.connect({ timeoutMs: 60_000 });
         await pause(50 * at);
-        return (await other).timeToLive("session");
+        return at % 2 === 0 ? (await other).timeToLive("session") : firstOf((await other).expiringKeys());
       });
       const [answers] = await Promise.all([
         Promise.all([client.timeToLive("session"), ...asking]),

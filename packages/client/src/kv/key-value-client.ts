@@ -143,7 +143,8 @@ export class KeyValueClient {
 
   /**
    * Returns the time until a key expires through its TTL or its lease, or null if the key does not exist. `remainingMs`
-   * is null for a key that does not expire. Fails like `get`, or with NOT_UPGRADED.
+   * is null for a key that does not expire. While the nodes' clocks disagree or their disks are full, it leaves out the
+   * latest downtime. Fails like `get`, or with NOT_UPGRADED.
    */
   async timeToLive(
     key: Bytes,

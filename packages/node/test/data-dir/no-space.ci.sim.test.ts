@@ -235,6 +235,16 @@ describe("a cluster whose disks are full (W12)", () => {
         async () => (await ask(cluster, (await cluster.leader()).name, put("b"))).op === Op.put,
       );
     }));
+
+  it("tells a key's time to live with every disk full, although it cannot record the time (F11)", () =>
+    onSmallDisks(async (cluster, _leader, setFree) => {
+      const client = await cluster.connect();
+      await client.put("session", "", { ttlSeconds: 100 });
+      await cluster.settled();
+      await setFree(cluster.names, "none");
+      await pause(5_000);
+      expect((await client.timeToLive("session"))?.remainingMs).to.be.within(50_000, 100_000);
+    }));
 });
 
 describe("a member whose disk is too small for the history (W15)", () => {

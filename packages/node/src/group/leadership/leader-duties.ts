@@ -160,6 +160,10 @@ export class LeaderDuties {
     return this.#options.machine()?.settings.logFormat ?? null;
   }
 
+  get isLogTimePaused(): boolean {
+    return this.#pausedAtMs !== null;
+  }
+
   /** The newest log format that every member supports, or null if that is unknown. */
   get formatOfAll(): number | null {
     return this.#options.formatOfAll();

@@ -122,6 +122,9 @@ export class Reads {
       request.op === Op.expiryList ||
       request.op === Op.keyTimeToLive;
     if (needsLeader && !group.leads) return notLeader(group.leader);
+    // Until a new leader has counted the downtime, it would give each key that much too long a life (F11).
+    if ((request.op === Op.expiryList || request.op === Op.keyTimeToLive) && group.isLearningTime)
+      return overloaded("the leader has not learned the time yet");
     switch (request.op) {
       case Op.range:
         return this.#range(request, requester, data, context);
@@ -298,14 +301,11 @@ class NativeRead implements PathRead<Answer> {
 function timeToLiveOf(
   { key, requestId }: KeyTimeToLiveRequest,
   { group, machine, store }: ServingData,
-): Answer {
+): WireReply {
   const entry = store.get(key);
   if (entry === null || entry.lease === 0) return keyTimeToLiveReply(requestId, entry !== null, null);
   // A key's `lease` field holds either the key's own expiry time or the id of a lease.
   const dueMs = dueTimeOf(entry.lease);
-  // A new leader has not counted the downtime yet, so it would promise that much too long a life.
-  if (dueMs !== null && group.leads && !group.time.isSettled)
-    return overloaded("the leader has not learned the time yet");
   const remainingMs =
     dueMs === null
       ? (machine.lease(entry.lease, group.logTimeMs)?.remainingMs ?? 0)
