@@ -104,6 +104,19 @@ describe("a JSON value that is read through a schema, changed and written back",
     await check(schema, [{ n: 5 }, b], ([first, item]) => [count(first!), item], [{ n: 6 }, b]);
   });
 
+  it("gives an inner object with another id none of the old one's stripped fields", async () => {
+    const owned = (fields: z.ZodRawShape) => z.object({ owner: z.object(fields) });
+    const change = (owner: object) => () => ({ owner });
+    const [id, role, email] = [z.number(), z.string(), "ann@example.com"];
+    await check(owned({ id }), { owner: { id: 1, email } }, change({ id: 2 }), REFUSED);
+    await check(owned({ userId: id }), { owner: { userId: 1, email } }, change({ userId: 2 }), REFUSED);
+    const stored = { owner: { id: 1, role: "a", email } };
+    await check(owned({ id, role }), stored, change({ id: 2, role: "a" }), REFUSED);
+    await check(owned({ id, role }), stored, change({ id: 1, role: "b" }), {
+      owner: { id: 1, role: "b", email },
+    });
+  });
+
   it("is refused where a removal or a move would lose or mix up what the schema strips or converts", async () => {
     const [a, b] = [
       { n: 1, more: "a" },

@@ -108,12 +108,17 @@ function tally(value: unknown, step: number, counts: Map<unknown, number>): Map<
   return counts.set(text, (counts.get(text) ?? 0) + step);
 }
 
-/** An object with text whose scalars have all changed, such as a new address, must not inherit the old one's hidden fields. */
+/**
+ * An object with another `id` must not inherit the old one's hidden fields. Nor must one whose scalars have all changed,
+ * such as a new address, unless they are only counts or amounts.
+ */
 function isReplaced(seen: unknown, written: unknown): boolean {
   const scalars = isPlain(seen) ? Object.entries(seen).filter(([, part]) => typeof part !== "object") : [];
+  const changed = scalars.filter(([name, part]) => part !== fieldsOf(written)[name]);
+  if (changed.some(([name]) => /^_?id$/i.test(name))) return true;
   return (
-    scalars.some(([, part]) => typeof part === "string") &&
-    scalars.every(([name, part]) => part !== fieldsOf(written)[name])
+    changed.length === scalars.length &&
+    changed.some(([name, part]) => typeof part === "string" || /(?:Id|ID|_id)$/.test(name))
   );
 }
 

@@ -53,7 +53,10 @@ export interface JsonPage<Output> {
 export interface JsonInTransaction<Input, Output> {
   /** Returns the value, or null if the key does not exist. */
   get(name: string): Promise<Output | null>;
-  /** Sets the value when the transaction commits. `fields` are those of `tx.put`. */
+  /**
+   * Sets the value when the transaction commits. After a `get` of that name, it keeps the fields that the schema strips,
+   * and fails as `update` does. `fields` are those of `tx.put`.
+   */
   put(name: string, value: Input, fields?: Parameters<Stm["put"]>[2]): void;
   /** Deletes the key when the transaction commits. */
   delete(name: string): void;
@@ -112,6 +115,8 @@ export class JsonValues<Input = unknown, Output = Input> {
   /**
    * Atomically replaces a value with the result of `change`, and returns that result. As in `stm`, `change` runs again
    * after a conflict. The key keeps its TTL or lease, and what `change` has not touched stays as it is stored.
+   * @throws {RaftKvError} INVALID_VALUE if the schema strips a field of an inner object that `change` moves, replaces or
+   * changes within an array. Give inner objects a schema that keeps unknown fields, such as `z.looseObject`.
    */
   update(
     name: string,

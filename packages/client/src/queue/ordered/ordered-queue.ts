@@ -170,8 +170,8 @@ export class OrderedQueue<Input = unknown, Output = Input, Result = unknown> {
   }
 
   /**
-   * Waits until an item that was added with `keepMs` is done or dead, and returns it, as {@link Queue.wait} does. The
-   * wait continues while the item is behind a dead one.
+   * Waits until an item that was added with `keepMs` is done or dead, and returns it. The wait continues while the
+   * item is behind a dead one. Unlike {@link Queue.wait}, it never returns null.
    * @throws {RaftKvError} KEY_NOT_FOUND if the item is removed or unknown, as one with neither `id` nor `keepMs` is,
    * and the errors of `queue.wait`.
    */
