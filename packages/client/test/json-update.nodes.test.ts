@@ -117,6 +117,24 @@ describe("a JSON value that is read through a schema, changed and written back",
     });
   });
 
+  it("takes no id that the schema has converted or filled in for another one", async () => {
+    const owner = { id: "1", name: "a", more: 1 };
+    const withRole = z.object({
+      owner: z.object({ id: z.string().transform(Number), name: z.string(), role: z.string() }),
+    });
+    const renamed = { id: "1", name: "b", role: "r" };
+    await check(withRole, { owner: { ...owner, role: "r" } }, () => ({ owner: renamed }), {
+      owner: { ...renamed, more: 1 },
+    });
+    let ids = 0;
+    const schema = counted.extend({
+      owner: z.object({ id: z.number().default(() => (ids += 1)), name: z.string() }),
+    });
+    await real.client.put("k", JSON.stringify({ n: 1, owner: { name: "a", more: 1 } }));
+    await real.client.json({ schema }).update("k", (value) => ({ ...value!, n: 2 }));
+    expect(await storedNow()).to.nested.include({ n: 2, "owner.more": 1 });
+  });
+
   it("is refused where a removal or a move would lose or mix up what the schema strips or converts", async () => {
     const [a, b] = [
       { n: 1, more: "a" },

@@ -88,7 +88,7 @@ function* repairsIn(
     if (seenText !== text) {
       if (seenText && strips(other, asSeen) && hasMoved(seenText))
         throw refusal(`"${from}" has moved, and would lose what the schema strips`);
-      yield* repairsIn(field, hasMoved, isGuess || !isSure || (!isWhole && isReplaced(asSeen, asWritten)));
+      yield* repairsIn(field, hasMoved, isGuess || !isSure || (!isWhole && isReplaced(field)));
     } else if (isGuess && !(from in seen))
       throw refusal(`a changed object or item would lose "${name}": use a schema that keeps unknown fields`);
     else {
@@ -110,15 +110,18 @@ function tally(value: unknown, step: number, counts: Map<unknown, number>): Map<
 
 /**
  * An object with another `id` must not inherit the old one's hidden fields. Nor must one whose scalars have all changed,
- * such as a new address, unless they are only counts or amounts.
+ * such as a new address, unless they are only numbers or booleans, as in a set of counters.
  */
-function isReplaced(seen: unknown, written: unknown): boolean {
+function isReplaced([stored, seen, written]: Versions): boolean {
   const scalars = isPlain(seen) ? Object.entries(seen).filter(([, part]) => typeof part !== "object") : [];
   const changed = scalars.filter(([name, part]) => part !== fieldsOf(written)[name]);
-  if (changed.some(([name]) => /^_?id$/i.test(name))) return true;
+  // An id that the schema has filled in or converted differs from the written one, although nobody has changed it.
+  const isNew = (name: string) =>
+    name in fieldsOf(stored) && fieldsOf(stored)[name] !== fieldsOf(written)[name];
+  if (changed.some(([name]) => /^_?id$/i.test(name) && isNew(name))) return true;
   return (
     changed.length === scalars.length &&
-    changed.some(([name, part]) => typeof part === "string" || /(?:Id|ID|_id)$/.test(name))
+    changed.some(([name, part]) => typeof part === "string" || (/(?:Id|ID|_id)$/.test(name) && isNew(name)))
   );
 }
 

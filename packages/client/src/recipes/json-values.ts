@@ -115,8 +115,9 @@ export class JsonValues<Input = unknown, Output = Input> {
   /**
    * Atomically replaces a value with the result of `change`, and returns that result. As in `stm`, `change` runs again
    * after a conflict. The key keeps its TTL or lease, and what `change` has not touched stays as it is stored.
-   * @throws {RaftKvError} INVALID_VALUE if the schema strips a field of an inner object that `change` moves, replaces or
-   * changes within an array. Give inner objects a schema that keeps unknown fields, such as `z.looseObject`.
+   * @throws {RaftKvError} INVALID_VALUE if the schema strips a field of an inner object that `change` moves, replaces,
+   * gives another `id`, or changes within an array. Give inner objects a schema that keeps unknown fields, such as
+   * `z.looseObject`.
    */
   update(
     name: string,
